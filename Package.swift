@@ -186,8 +186,8 @@ let package = Package(
         .testTarget(
             name: "RedlockTests",
             dependencies: [
-                "Redlock", "RedlockCalendar", "RedlockCore", "RedlockNode", "RedlockTesting", "TestSupport", configuration, lifecycle,
-                logging, metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
+                "Redlock", "RedlockCalendar", "RedlockCore", "RedlockNode", "RedlockNodeModel", "RedlockTesting", "TestSupport",
+                configuration, lifecycle, logging, metrics, metricsTestKit, nioCore, nioPosix, tracing, inMemoryTracing,
             ],
             swiftSettings: settings),
         // Tests with real servers.

@@ -16,6 +16,7 @@ def details():
     # The offset of a node's clock from ours is read twice. In between, the clock is slewed by up to `slack` either way, and stepped.
     earliest, offset_before, offset_after, latest, slack, slew, step = z3.Reals('earliest offset_before offset_after latest slack slew step')
     stored, granted, lease, gain, forward, back = z3.Reals('stored granted lease gain forward back')
+    lost, voted, renewed, pause = z3.Reals('lost voted renewed pause')
     proved, other = z3.Consts('proved other', Quorum)
     kept, restarted, gave_vote = (z3.Function(name, Node, Yes) for name in ('kept', 'restarted', 'gave_vote'))
     return {
@@ -28,6 +29,13 @@ def details():
         # The uptime is a difference of wall clocks, and a clock that is corrected runs up to a twelfth too fast.
         'a node is no younger than a newcomer takes it for': Implies(
             And(began <= read, 12 * (read - began) <= 13 * age), 12 * rule('C7', uptime - 1, uptime) <= rule('C22', 13, 12) * age),
+
+        # The node has `voted` for another client before the holder's key was `renewed`. If it had `stored` that key earlier, for a
+        # lease that still lasts, it must have `lost` the key in between, and so the other vote falls into the pause.
+        'an extension during the pause for lost keys displaces no vote that counts': Implies(
+            And(rule('C23b', stored <= voted), voted <= renewed, renewed < stored + pause,
+                Implies(stored <= voted, And(stored <= lost, lost <= voted))),
+            And(lost <= voted, voted < lost + pause)),
 
         # Beyond the assumptions: somebody steps a node's clock. All times are on the clock of the new client.
         'a step is no larger than a client takes it for': Implies(

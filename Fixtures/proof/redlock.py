@@ -1,7 +1,7 @@
 """At most one client holds a lock, and fencing tokens rise.
 
-This is for any number of nodes, clients and leases, and for any order and delay of messages. Nodes restart with old data or none. Clocks that
-are stepped and locks that an operator takes away are outside: the assumptions A1 and A2 exclude them.
+This is for any number of nodes, clients and leases, and for any order and delay of messages. Nodes restart with old data or none, evict keys
+and are flushed. Clocks that are stepped and locks that an operator takes away are outside: the assumptions A1 and A2 exclude them.
 
 `steps` lists all that can happen to a lock. `invariant` lists what is true at any time. `prove.py` shows that the invariant holds at the
 start, that every step keeps it, and that it implies the promises. Names like C3 are rules of Protocol.md.
@@ -82,6 +82,13 @@ def steps(s):
         # The new process may be another server that takes the place of this one.
         'a node restarts': lambda N, started, votes_from, counter: Step(
             rule('C18', started >= s.now), rule('C16', votes_from >= started + Q),
+            votes_from=[N, votes_from], counter=[N, counter], key=[N, every, lambda l: False]),
+        # Clients learn of the loss from the checks behind a vote. Here extensions wait for the pause too. details.py has the exception.
+        'a node evicts a key': lambda N, L, votes_from, counter: Step(
+            votes_from >= s.votes_from(N), rule('C23', votes_from >= s.now + Q),
+            votes_from=[N, votes_from], counter=[N, counter], key=[N, L, False]),
+        'a node is flushed': lambda N, votes_from, counter: Step(
+            votes_from >= s.votes_from(N), rule('C24', votes_from >= s.now + Q),
             votes_from=[N, votes_from], counter=[N, counter], key=[N, every, lambda l: False]),
         'a restarted node still has an old key': lambda N, L, until, is_reader: Step(
             s.asked(L), lets_in(N, is_reader), Implies(is_reader, s.shares(L)), s.votes_from(N) >= s.now + Q,

@@ -6,6 +6,12 @@ package enum NodeKey: Hashable, Sendable {
     case fence(LockKey)
     /// The marker that an operator released the lock by force while it had this value.
     case broken(LockKey, NodeValue)
+
+    /// Whether this is the key by which clients notice a flush.
+    package var isIntactMarker: Bool {
+        guard case .lock(let key) = self else { return false }
+        return key.name.hasSuffix("\(LockKey.intactMarkerName)")
+    }
 }
 
 /// The fencing counter that an extension keeps alive: its value, in case the node has lost it, and its ttl in

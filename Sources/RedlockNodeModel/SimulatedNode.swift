@@ -107,10 +107,7 @@ package struct SimulatedNode: Sendable {
             return .ok
         case .flush:
             flushCount += 1
-            keys = [:]
-            waitQueues = [:]
-            waitQueueExpiries = [:]
-            readerSets = [:]
+            deleteKeys { _ in true }
             return .ok
         }
     }
@@ -183,6 +180,14 @@ package struct SimulatedNode: Sendable {
     package mutating func evict(_ victims: some Sequence<NodeKey>) {
         evictedKeyCount += 1
         for key in victims where keys.removeValue(forKey: key) != nil { evictedKeyCount += 1 }
+    }
+
+    /// Deletes the wait queues, the readers and the chosen keys, as `DEL` does: the server's statistics show nothing.
+    package mutating func deleteKeys(where isDeleted: (NodeKey) -> Bool) {
+        keys = keys.filter { !isDeleted($0.key) }
+        waitQueues = [:]
+        waitQueueExpiries = [:]
+        readerSets = [:]
     }
 
     /// Restarts the node at `now`.

@@ -1,9 +1,9 @@
 import NIOCore
 import NIOPosix
 public import Redlock
-import RedlockCore
+package import RedlockCore
 import RedlockNode
-import RedlockNodeModel
+package import RedlockNodeModel
 import VirtualTime
 
 #if canImport(Darwin)
@@ -191,8 +191,15 @@ public final class TestFleet: Sendable {
         await on(number) { $0.delay = delay }
     }
 
-    /// Deletes all keys on a node (numbered from 1), like `FLUSHALL`.
+    /// Deletes the data on a node (numbered from 1), like a `DEL` of each key.
+    ///
+    /// Unlike `FLUSHALL`, this doesn't pause a standalone node, so another client can acquire the deleted locks immediately.
     public func wipe(node number: Int) async { await on(number) { $0.wipe() } }
+
+    /// Changes a node's server in a way that the public methods don't offer. `change` also gets the node's time.
+    package func alter(node number: Int, _ change: @escaping @Sendable (inout NodeServer, Instant) -> Void) async {
+        await on(number) { $0.alter(change) }
+    }
 
     /// Makes the wall clock of a node (numbered from 1) jump forward, or backward if `step` is negative. Multiple steps
     /// add up.

@@ -20,17 +20,31 @@ import Testing
     }
 
     @Test func `only a count that rises within one server process is evidence`() throws {
-        var counter = EvictionCounter()
-        let first = try server("evicted_keys:10")
-        counter.record(10, of: first, at: at(1))
-        counter.record(50, of: try server("evicted_keys:50", runID: "promoted"), at: at(2))
-        #expect(counter.lastRiseAt == nil)
-        counter.record(11, of: first, at: at(3))
-        #expect(counter.lastRiseAt == at(3))
-        counter.record(11, of: first, at: at(4))
-        counter.record(0, of: first, at: at(5))
-        #expect(counter.lastRiseAt == at(3), "the statistics were reset")
-        counter.record(1, of: first, at: at(6))
-        #expect(counter.lastRiseAt == at(6))
+        var detector = KeyLossDetector(scope: .nothing)
+        detector.recordHandshake(with: try server("evicted_keys:10"), isSameData: false)
+        detector.checkCount(evictedKeys: 10, commands: 1, at: at(1))
+        detector.recordHandshake(with: try server("evicted_keys:50", runID: "promoted"), isSameData: false)
+        detector.checkCount(evictedKeys: 50, commands: 1, at: at(2))
+        #expect(detector.lastEvictionAt == nil)
+        detector.checkCount(evictedKeys: 51, commands: 2, at: at(3))
+        #expect(detector.lastEvictionAt == at(3))
+        detector.checkCount(evictedKeys: 51, commands: 3, at: at(4))
+        detector.checkCount(evictedKeys: 0, commands: 1, at: at(5))
+        #expect(detector.lastEvictionAt == at(3), "the statistics were reset")
+        detector.checkCount(evictedKeys: 1, commands: 2, at: at(6))
+        #expect(detector.lastEvictionAt == at(6))
+        #expect(detector.latest == nil && !detector.needsExamination)
+    }
+
+    @Test(
+        arguments: [
+            ("# Stats\r\nevicted_keys:42\r\n", 42), ("# Stats\r\ntotal_evicted_keys:7\r\nevicted_keys:0", 0), ("# Stats\r\n", nil),
+            ("", nil),
+            ("# Stats\r\nevicted_keys:\r\n", nil), ("# Stats\r\nevicted_keys:-1\r\n", nil),
+            ("\nevicted_keys:99999999999999999999\r\n", nil),
+        ] as [(String, Int64?)])
+    func `the count is read from the reply without parsing its other fields`(text: String, count: Int64?) throws {
+        let tape = try #require(try Replies.tape("$\(text.utf8.count)\r\n\(text)\r\n"))
+        #expect(tape.count(after: "\nevicted_keys:") == count)
     }
 }

@@ -71,9 +71,20 @@ ASSUMPTIONS = [
 
     # --- Servers ---
     Assumption(
-        'Scripts are atomic. Only they and expiry change the keys of a running primary.',
+        'Scripts are atomic. Only they, expiry, evictions and flushes change the keys of a running primary.',
         ['redlock.py', 'node.py', 'a key expires', 'key_expires'],
-        [Stated('A4', 'as Redis does'), Stated('A1', 'changes, deletes or evicts'), Stated('B4', 'evicts')]),
+        [Stated('A4', 'as Redis does'), Stated('A1', 'changes or deletes individual keys')]),
+    Assumption(
+        'Every client learns of an eviction or a flush before it counts a later vote, and pauses the node for Q.',
+        ['a node evicts a key', 'a node is flushed', 'details.py', 'node.py'],
+        [Enforced('KeyLossDetector'), Enforced('VoteVerifier'),
+         Tested('KeyLossServerTests', "the next grant doesn't count"),
+         Tested('KeyLossServerTests', 'hides no eviction'), Stated('A1', "cases that clients can't detect"),
+         Stated('A3', 'accepts evictions'), Stated('A3', 'only if no client holds a lock')]),
+    Assumption(
+        'An heir has lost no key to an eviction, on itself or on the former primary.',
+        ['hand_over_role', 'declare_heir'],
+        [Enforced('HeirRule'), Stated('B4', '`evicted_keys`')]),
     Assumption(
         'A grant needs a free or shared lock, stores the key for its TTL, and proposes more than the counter.',
         ['ACQUIRE', 'acquire', 'hand_over'],

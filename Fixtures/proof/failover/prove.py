@@ -6,7 +6,7 @@
     quorum.py      Given that contract, any number of nodes give exclusion and rising fencing tokens.
 
 Without a rule, Z3 must find a run from an initial state that breaks a guarantee, or clocks that break a lemma.
-Stepped clocks, evictions and forced releases are outside the proof: A1, A2 and B4 exclude them.
+Stepped clocks and forced releases are outside the proof: A1 and A2 exclude them. Evictions are in ../redlock.py.
 """
 from __future__ import annotations
 

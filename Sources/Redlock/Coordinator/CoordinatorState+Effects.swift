@@ -43,7 +43,6 @@ extension CoordinatorState {
         switch effect {
         case .send(let request, let nodes, let round):
             if !record.loopState.status.isHeld { noteAcquisitionRequest(request, of: record, at: now) }
-            if case .extend = request { nodeGroup.readEvictionCounts(at: now) }
             send(request, to: nodes, round: round, of: record, at: now)
         case .release(let token, let nodes, let until):
             sendRelease(of: token, for: record, to: nodes, until: until, at: now)

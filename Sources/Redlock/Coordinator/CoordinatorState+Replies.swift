@@ -35,6 +35,7 @@ extension CoordinatorState {
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
         if ticket.kind.mayHaveStoredToken(given: vote) { record.loopState.recordPossibleKey(on: id, answering: round) }
+        let vote = ticket.kind.isExtension ? discounting(vote, of: id, onExtensionOf: record) : vote
         if record.loopState.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
             switch vote {
@@ -53,6 +54,21 @@ extension CoordinatorState {
             deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)
         } else {
             step(record, .voted(id, vote, round), at: now)
+        }
+    }
+
+    /// The vote that counts for an extension, given that the node may have evicted or flushed its vote for another client (C23b).
+    ///
+    /// A node that has voted for the lease all along can't have voted for another client, so an eviction costs a holder nothing.
+    /// The only node has always done so.
+    private func discounting(_ vote: Vote, of id: NodeID, onExtensionOf record: LeaseRecord) -> Vote {
+        guard nodeGroup.nodes.count > 1, !record.loopState.machine.isCovered(by: id) else { return vote }
+        guard nodeGroup.nodes[id.index].mayHaveLostKeys(at: environment.now()) else { return vote }
+        return switch vote {
+        case .granted: .failed
+        // Only a refusal shows the lease that the key was missing.
+        case .restored: .refused
+        case .refused, .failed, .ignored, .unknown, .found: vote
         }
     }
 

@@ -17,7 +17,7 @@ package struct KeyContinuity: Hashable, Sendable {
     /// client has held the lock.
     private var continuous: NodeSet
     /// The nodes that store our key, as far as we know.
-    private var storing: NodeSet
+    private(set) var storing: NodeSet
     /// The nodes that reported having the lease's key in their answer to its latest extension or, before the first
     /// extension, to the lock request.
     private var confirmed: NodeSet

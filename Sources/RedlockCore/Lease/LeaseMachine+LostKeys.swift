@@ -14,6 +14,12 @@ extension LeaseMachine {
         state = .held(holding)
     }
 
+    /// Whether the lease is held, and an earlier vote of `node` covers the present, so that no other client has its vote (C23b).
+    package func isCovered(by node: NodeID) -> Bool {
+        guard case .held(let holding) = state else { return false }
+        return holding.continuity.storing.contains(node)
+    }
+
     /// Records what a vote says about the lease's key on that node, even if the vote's round is already decided.
     func trackKey(after vote: Vote, of node: NodeID, in round: RoundID, _ holding: inout Holding, at now: Instant) {
         switch vote {

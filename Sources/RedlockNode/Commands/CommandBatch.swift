@@ -17,6 +17,7 @@ package struct CommandBatch {
         package var tickets: Range<Int>
         /// Whether any request of the run is a step in acquiring a new lock.
         var hasAcquisitions = false
+        var hasExtensions = false
     }
 
     package private(set) var buffer: ByteBuffer
@@ -51,7 +52,7 @@ package struct CommandBatch {
 
     package var isEmpty: Bool { runs.isEmpty }
 
-    var hasExtensions: Bool { tickets.contains { $0.kind == .extend } }
+    var hasExtensions: Bool { runs.contains(where: \.hasExtensions) }
 
     /// Gives all keys the tag of the voter that gets the batch next. All tags have the same length.
     package mutating func address(to voter: ClusterVoter) {
@@ -252,5 +253,6 @@ package struct CommandBatch {
         runs[last].bytes = runs[last].bytes.lowerBound..<buffer.writerIndex
         runs[last].tickets = runs[last].tickets.lowerBound..<tickets.count
         if ticket.kind.isAcquisitionStep { runs[last].hasAcquisitions = true }
+        if ticket.kind.isExtension { runs[last].hasExtensions = true }
     }
 }

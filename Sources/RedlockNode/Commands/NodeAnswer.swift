@@ -21,7 +21,7 @@ package struct NodeAnswer: Hashable, Sendable {
     var isSubjectToQuarantine: Bool {
         switch vote {
         case .granted, .restored: !ticket.kind.isRelease
-        case .refused: ticket.kind == .extend || ticket.kind == .plainExtend
+        case .refused: ticket.kind.isExtension
         default: false
         }
     }

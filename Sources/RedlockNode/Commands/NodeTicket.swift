@@ -16,6 +16,8 @@ package struct NodeTicket: Hashable, Sendable {
 
         package var isRelease: Bool { self == .release || self == .plainRelease || self == .coolDown }
 
+        package var isExtension: Bool { self == .extend || self == .plainExtend }
+
         /// Whether the request may put the lease into the node's wait queue.
         package var isEnqueue: Bool { self == .enqueue || self == .fencedEnqueue }
 

@@ -21,10 +21,8 @@ extension NodeClient {
         return quarantine.keyLoss.unrecorded.map { KeyLossPause(cause: $0.cause, timeLeft: nil) }
     }
 
-    /// Requests the server's count of evicted keys, unless it never evicts. Nothing waits for the reply.
-    package func readEvictionCount() {
-        if evictionRisk != nil { session?.writeCountCheck() }
-    }
+    /// Whether the server may have lost its vote for another client within the last quarantine, as far as the checks have shown.
+    package func mayHaveLostKeys(at now: Instant) -> Bool { now < quarantine.keyLossPauseEnd || quarantine.keyLoss.needsExamination }
 
     /// Checks whether the server's settings now let it evict keys, or no longer do.
     package func checkEvictionPolicy() {

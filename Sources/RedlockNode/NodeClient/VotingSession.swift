@@ -88,6 +88,8 @@ final class VotingSession: ConnectionReader {
         let now = client.environment.now()
         let mustConfirmPause = now < client.quarantine.restartQuarantineEnd && client.termKeeper != nil && batch.hasExtensions
         for run in batch.runs where run.nodes.contains(client.id) {
+            // In front, so that the result is known when the votes arrive, and no holder has to wait for it (C23b).
+            if run.hasExtensions, connection.isOpen { addKeyChecks(explainingLosses: true, at: now) }
             connection.expectReplies(to: batch.tickets[run.tickets], at: now)
             guard connection.isOpen else { continue }
             batch.buffer.withUnsafeReadableBytes { _ = outgoing.writeBytes(UnsafeRawBufferPointer(rebasing: $0[run.bytes])) }
@@ -133,16 +135,19 @@ final class VotingSession: ConnectionReader {
     /// Adds the checks that verify all votes requested so far.
     ///
     /// - Parameter checkingKeys: false if the checks for lost keys are needed only for requests that were sent without checks.
-    ///   Extensions need none, because the server says whether it has kept the key.
+    ///   Extensions have those checks in front of them.
     private func addVerification(checkingKeys: Bool, at now: Instant) {
-        if checkingKeys || verifier.hasUncheckedRequests {
-            addMarkerCheck(at: now)
-            let mayEvict = client.quarantine.keyLoss.evictions?.mayEvict == true
-            if client.quarantine.keyLoss.checksCount, keyChecks.isCountDue(mayEvict: mayEvict, at: now) {
-                add(.countCheck, KeyLossChecks.countCheck, at: now)
-            }
-        }
+        if checkingKeys || verifier.hasUncheckedRequests { addKeyChecks(at: now) }
         addClockAndRoleChecks(verifier.beginVerification(at: now), at: now)
+    }
+
+    /// - Parameter explainingLosses: whether to read the count even if evictions don't pause the server, so that the error for a lost
+    ///   lease can name its cause.
+    private func addKeyChecks(explainingLosses: Bool = false, at now: Instant) {
+        addMarkerCheck(at: now)
+        let mayEvict = client.quarantine.keyLoss.mayEvict
+        let isDue = client.quarantine.keyLoss.checksCount ? keyChecks.isCountDue(mayEvict: mayEvict, at: now) : explainingLosses && mayEvict
+        if isDue { add(.countCheck, KeyLossChecks.countCheck, at: now) }
     }
 
     private func addMarkerCheck(at now: Instant) {
@@ -310,21 +315,13 @@ final class VotingSession: ConnectionReader {
     /// A flush deletes the wait queue too, so a waiter can get a flushed lock only if it joined the queue after the flush. The
     /// marker behind its request shows that. An eviction leaves the queue in place.
     var rulesOutKeyLoss: Bool {
-        let keyLoss = client.quarantine.keyLoss
-        let mayEvict = keyLoss.checksCount && keyLoss.evictions?.mayEvict == true
-        return !mayEvict && !keyLoss.needsExamination && !keyChecks.isExamining && keyChecks.awaitedMarkerCount == 0
+        let mayEvict = client.quarantine.keyLoss.checksCount && client.quarantine.keyLoss.mayEvict
+        return !mayEvict && !client.quarantine.keyLoss.needsExamination && !keyChecks.isExamining && keyChecks.awaitedMarkerCount == 0
     }
 
     private var keyEvidence: VoteVerifier.KeyEvidence {
         guard client.quarantine.keyLoss.needsExamination else { return .complete }
         return keyChecks.hasFailed ? .missing : .pending
-    }
-
-    /// Writes `INFO stats` in front of the next batch.
-    func writeCountCheck() {
-        guard connection.isOpen else { return }
-        add(.countCheck, KeyLossChecks.countCheck, at: client.environment.now())
-        flush()
     }
 
     private func receiveCount(_ reply: ReplyTape, at now: Instant) {

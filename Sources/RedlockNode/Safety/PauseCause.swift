@@ -52,7 +52,7 @@ enum PauseCause {
         switch self {
         case .eviction: "stop the evictions, or move the locks to a server with maxmemory-policy noeviction"
         case .flush: "don't run FLUSHALL, FLUSHDB or SWAPDB on the locks' database"
-        case .statisticsReset: "don't run CONFIG RESETSTAT on a server that may evict keys"
+        case .statisticsReset: "avoid CONFIG RESETSTAT on servers that store locks"
         case .start, .restart, .unknownUptime, .newReplicationID, .clockStep, .firstTerm, .laterTerm: nil
         }
     }

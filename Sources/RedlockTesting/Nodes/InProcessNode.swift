@@ -103,8 +103,11 @@ final class InProcessNode: @unchecked Sendable {
     func wipe() {
         takenByTest = [:]
         server.admitsFirstTerm = false
-        apply(.flush)
+        server.node.deleteKeys { !$0.isIntactMarker }
     }
+
+    /// Changes the model of the server directly.
+    func alter(_ change: (inout NodeServer, Instant) -> Void) { change(&server, clock()) }
 
     /// Works out a client's key prefix from the commands that it sends. If the prefix is new to this node, the
     /// locks that `TestFleet.take` has assigned are stored under it, too.

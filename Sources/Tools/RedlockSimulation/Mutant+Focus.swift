@@ -110,6 +110,25 @@ extension Mutant {
         case .lostKeyIgnored:
             failsOverWhileHeld(&options, &random)
             options.flushNodes(drawing: &random)
+        case .evictionsHidden, .flushHidden:
+            // Clients come and go, so that some know of the loss only from the server.
+            options = SimulationOptions()
+            options.nodes = random.pick([1, 3])
+            options.processes = 3
+            options.usesFamily = random.chance(1, in: 2)
+            options.hasNoWaitQueue = random.chance(1, in: 2)
+            options.shortestTTL = random.pick([options.maxTTL, options.maxTTL / 4])
+            options.evictionPolicy = self == .evictionsHidden ? random.pick(["volatile-lru", "allkeys-lru"]) : "noeviction"
+            options.faults = [self == .evictionsHidden ? .evict : .flush, .kill, .cut]
+            options.faultCount = 18
+            options.hostile = options.maxTTL * 20
+            options.overstays = 14
+            options.ignoresStop = 14
+        case .formerEvictionsHidden:
+            failsOverWhileHeld(&options, &random)
+            options.deployment.trouble = .lookalikes
+            options.deployment.twist = .eviction
+            options.hasNoWaitQueue = true
         case .leaderTakenAtItsWord:
             failsOverWhileHeld(&options, &random)
             options.useWitnesses(.sentinel, drawing: &random)

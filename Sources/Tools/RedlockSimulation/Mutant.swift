@@ -11,7 +11,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case deadConnectionKept
     case arbiterIsNearest, turnstileSkipped
     case refusalCounted, extendNotQuarantined, raiseNotQuarantined, uptimeOfOldConnection
-    case lostKeyIgnored
+    case lostKeyIgnored, evictionsHidden, flushHidden, formerEvictionsHidden
     case noRollback, singlePhaseFencing
     case missingScriptIgnored, missingScriptCounted
     case acquireOverwrites, acquireWithoutExpiry, raiseWithoutKeyCheck, extendShortens, extendOverwrites, releaseWithoutCompare
@@ -55,6 +55,9 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .raiseNotQuarantined: ("C11c: a restarted node's RAISE counts", nil)
         case .uptimeOfOldConnection: ("C8: a new connection keeps the uptime of the old", 400)
         case .lostKeyIgnored: ("C20: a holder does not care that nodes lost its key", 200)
+        case .evictionsHidden: ("C23: a node grants locks after it has evicted keys", 20)
+        case .flushHidden: ("C24: a node grants locks after it was flushed", 20)
+        case .formerEvictionsHidden: ("F6: an heir is proved although the former primary has just evicted keys", 20)
         case .noRollback: ("states: nothing is ever deleted", 10)
         case .singlePhaseFencing: ("C12: the largest proposal is handed out unstored", 700)
         case .missingScriptIgnored: ("scripts: what a node without the script did not execute is not sent again", 60)

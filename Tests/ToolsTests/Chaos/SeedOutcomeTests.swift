@@ -23,7 +23,7 @@ import Testing
         let command = try RedlockChaos.parseAsRoot(Nightly.parse([]).seedArguments)
         let simulate = try #require(command as? Simulate)
         var options = SimulationOptions()
-        options.faults = [.flush]
+        options.faults = [.deleteKeys]
         options.faultCount = 6
         let outsideTheModel = await Simulation(seed: 5, options: options).runAside()
         let violation = await Simulation(seed: 2, mutant: .acquireOverwrites).runAside()

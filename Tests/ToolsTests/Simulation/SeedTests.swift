@@ -9,7 +9,7 @@ import Testing
     private static var runs: [Simulation] {
         let focuses: [Mutant] = [
             .ageOfDNSQueryIgnored, .lostKeyIgnored, .oldMarkerBelieved, .ownAddressBelieved, .preferredEndpointIgnored,
-            .leaderTakenAtItsWord, .jobRecordDeleted,
+            .leaderTakenAtItsWord, .jobRecordDeleted, .evictionsHidden, .flushHidden, .formerEvictionsHidden,
         ]
         let unfocused = (1...75).map { (seed: UInt64) in Simulation(seed: seed) }
         return unfocused + focuses.map { Simulation(seed: 2, focus: $0) }
@@ -124,6 +124,15 @@ import Testing
         }
     }
 
+    @Test("Evictions and flushes come alone and among other faults, with each policy, and with failovers")
+    func keyLosses() {
+        let runs = (1...2_000 as ClosedRange<UInt64>).map { "\(Simulation(seed: $0).options)" }
+        for feature in ["[evict]", "[flush]", " evict flush]", "volatile-lru", "allkeys-lru"] {
+            #expect(runs.contains { $0.contains(feature) && $0.contains("fail over") }, "no run with failovers and \(feature)")
+            #expect(runs.contains { $0.contains(feature) && !$0.contains("fail over") }, "no run with \(feature)")
+        }
+    }
+
     @Test("A tenth of the seeds have jobs: on each kind of node, with cooldowns and limits, and with each fault of their own")
     func jobs() {
         let runs = (1...2_000 as ClosedRange<UInt64>).map { Simulation(seed: $0) }.filter { "\($0.options)".contains(" job every ") }
@@ -135,9 +144,9 @@ import Testing
             Set(runs.flatMap(\.faults).map(\.kind)).isSuperset(of: [.foreignKey, .foreignCooldown, .deploy, .kill, .powerCut, .failOver]))
     }
 
-    @Test("A step of a node's clock or a flush is outside the model, whatever comes of it")
+    @Test("A step of a node's clock or a deletion of keys is outside the model, whatever comes of it")
     func outside() async {
-        for kind in [Fault.Kind.stepClock, .flush] {
+        for kind in [Fault.Kind.stepClock, .deleteKeys] {
             var options = SimulationOptions()
             options.faults = [kind]
             options.faultCount = 6

@@ -6,7 +6,8 @@ import Synchronization
 /// Lets `redlock run` wait through the pause of nodes that have started or failed over, and tells its user so.
 ///
 /// A pause has a known end, and a nightly job has no second chance. On a node that fails over, the job itself may even begin
-/// the pause, hours after the failover. Other outages get only the usual wait.
+/// the pause, hours after the failover. Other outages get only the usual wait. The pause after an eviction or a flush starts
+/// again with each loss, so a run waits through only one of those, or cron's processes would pile up.
 final class PauseWaiter: Sendable {
     private let redlock: Redlock
     /// How long one call waits while too few nodes vote.
@@ -18,6 +19,8 @@ final class PauseWaiter: Sendable {
     private let isAnnounced = Atomic(false)
     /// Whether a call was repeated although no pause was seen, because one may have ended just before its error.
     private let hasRetriedBlindly = Atomic(false)
+    /// When the wait for a server that has lost keys ends; nil until there is such a wait.
+    private let keyLossDeadline = Mutex<ContinuousClock.Instant?>(nil)
 
     private static let pollInterval = Duration.milliseconds(200)
     /// The interval at which a long wait for the lock looks for an outage. A thousand processes may be waiting.
@@ -55,6 +58,7 @@ final class PauseWaiter: Sendable {
         guard waitsThroughPauses, error.code == .unreachable else { return false }
         var sawPause = error.retryAfter != nil
         while let incident = await redlock.currentIncident(), let left = incident.pauseLeft {
+            if incident.mayRecur, hasOutlastedOnePause(left: left) { return false }
             announce(incident, left: left, waitsToEnd: true)
             sawPause = true
             guard await sleep(for: Self.pollInterval) else { return false }
@@ -62,6 +66,15 @@ final class PauseWaiter: Sendable {
         if sawPause { return true }
         let mayHaveJustEnded = redlock.outage == nil && error.nodes.contains { $0.outcome == .notAsked }
         return mayHaveJustEnded && !hasRetriedBlindly.exchange(true, ordering: .relaxed)
+    }
+
+    /// Whether the first pause for lost keys should be over by now. The usual wait is added, because a burst of evictions takes a while.
+    private func hasOutlastedOnePause(left: Nanoseconds) -> Bool {
+        keyLossDeadline.withLock { deadline in
+            let end = deadline ?? .now + left.duration + usualWait
+            deadline = end
+            return .now > end
+        }
     }
 
     private func announce(_ incident: Incident, left: Nanoseconds, waitsToEnd: Bool) {

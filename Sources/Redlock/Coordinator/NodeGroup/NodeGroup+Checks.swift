@@ -42,13 +42,6 @@ extension NodeGroup {
         for node in nodes { node.probeForRecovery(knownLocks) }
     }
 
-    /// Requests the counts of evicted keys, from which `NodeErrors` explains a loss. Call this before an extension is
-    /// added to the batch.
-    mutating func readEvictionCounts(at now: Instant) {
-        guard evictionReadings.admit(at: now) else { return }
-        for node in nodes { node.readEvictionCount() }
-    }
-
     // MARK: Permissions
 
     /// Remembers a lock that the user may take. A node that seemed to deny all locks is judged again.

@@ -44,8 +44,6 @@ struct NodeGroup {
     var connectionGate = ConnectionGate()
     /// How often the nodes' clocks are read while a lease is held.
     private(set) var clockReadings = Throttle(interval: .seconds(1))
-    /// How often the nodes' counts of evicted keys are read, however many leases are extended.
-    var evictionReadings = Throttle(interval: .milliseconds(250))
     /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
     var comparesClients: Bool
     var census: ClientCensus?

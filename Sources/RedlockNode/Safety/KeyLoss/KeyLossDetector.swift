@@ -77,6 +77,9 @@ struct KeyLossDetector {
     /// Whether the count must be read behind requests for new locks.
     var checksCount: Bool { scope == .flushesAndEvictions && evictions != nil }
 
+    /// Whether the server shows its count, and its settings let it evict keys.
+    var mayEvict: Bool { evictions?.mayEvict == true }
+
     // MARK: Connections
 
     /// Begins a connection. `examine` must follow, unless the scope is `nothing`.
@@ -90,7 +93,8 @@ struct KeyLossDetector {
         }
         isWriteDenied = false
         needsExamination = scope != .nothing
-        if scope == .nothing { evictions = server.evictedKeys.map { EvictionCount(keys: $0, reset: 0, mayEvict: false) } }
+        guard scope == .nothing else { return }
+        evictions = server.evictedKeys.map { EvictionCount(keys: $0, reset: 0, mayEvict: EvictionRisk(of: server) != nil) }
     }
 
     // MARK: Checks

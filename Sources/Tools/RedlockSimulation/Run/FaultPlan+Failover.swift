@@ -39,6 +39,9 @@ extension Fault {
             /// The new primary's clock is most of a TTL ahead. These leads add up and break A5, so only a focus has this twist.
             case clockAhead = "its successor's clock is ahead"
             case migration = "the locks are migrating"
+            /// The former primary evicts the locks at the last moment, and replicates that. Holders may then lose their locks, so
+            /// only runs that `mayLoseKeys` have this twist.
+            case eviction = "has just evicted the locks"
             /// No server changes its role. A voter gets a new epoch, as in a resharding.
             case newEpoch = "only the epoch changes"
         }
@@ -139,7 +142,7 @@ extension Fault {
             case .shortDetour: [sleep] + isolations
             case .clockAhead: [replacement] + isolations.dropFirst()
             case .demotedFirst: Array(isolations.dropFirst())
-            case .writableReplica, .migration, .newEpoch, nil: []
+            case .writableReplica, .migration, .newEpoch, .eviction, nil: []
             }
         }
 

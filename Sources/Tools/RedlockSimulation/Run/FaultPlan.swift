@@ -30,8 +30,10 @@ package struct Fault: Hashable, Sendable {
         /// Clocks are corrected as chrony does it: they run up to a twelfth too fast or too slow for a while. Not among the faults that are drawn for
         /// every run, so that older seeds stay the same runs.
         case correctClock
-        /// A node's keys are deleted by somebody. Outside the model.
-        case flush
+        /// A node evicts some of its keys, or somebody runs `FLUSHALL` on it. Only in runs that `letNodesLoseKeys`.
+        case evict, flush
+        /// Somebody deletes a node's keys one by one, which clients can't see. Outside the model.
+        case deleteKeys
         /// An operator takes every lock away from its holder. Only in runs of a single client, because another one may hold the lock at once.
         case takeAway
         /// A new server takes the place of a node that nobody has reached yet, and an operator admits it.
@@ -44,7 +46,8 @@ package struct Fault: Hashable, Sendable {
         case lateDNS
         /// The term marker of a node that fails over is deleted, and no other key.
         case deleteMarker
-        /// All keys of all nodes are deleted at once. Two holders are possible then, but the first one must be told.
+        /// All nodes are flushed at once, but keep their `IntactMarker`, which is how older clients see a flush. Two holders are
+        /// possible then, but the first one must be told.
         case flushAll
         /// An application's key, or the cooldown of a cron line, has the name of the periodic job.
         case foreignKey, foreignCooldown
@@ -120,7 +123,9 @@ extension Fault: CustomStringConvertible {
             case .slow: "slow link of process \(process) to node \(node)"
             case .stepClock: "step the wall clock of node \(node) by \(Nanoseconds(step).wholeMilliseconds) ms"
             case .correctClock: "correct \(clocks) by \(gain / 10_000) %"
+            case .evict: "node \(node) evicts keys"
             case .flush: "flush node \(node)"
+            case .deleteKeys: "delete the keys of node \(node)"
             case .takeAway: "take the locks away"
             case .arrive: "node \(node) begins and is admitted"
             case .failOver: "fail node \(node) over, \(failover)"
@@ -176,6 +181,11 @@ extension Fault {
             if kind == .amnesia || kind == .powerCut, random.chance(2, in: 3) { fault.lasts = random.between(1_000_000, 20_000_000) }
             if kind == .renameDataSet || kind == .deleteMarker { fault.node %= max(options.failoverNodes, 1) }
             faults.append(fault)
+            // Two holders need a quorum that has lost the lock.
+            guard kind == .evict || kind == .flush, random.chance(1, in: 2) else { continue }
+            for node in 0..<options.nodes where node != fault.node {
+                faults.append(Fault(kind: kind, at: fault.at + random.between(0, fault.lasts / 8), lasts: 0, process: 0, node: node))
+            }
         }
         if options.failoverNodes > 0, options.deployment.trouble != .flushes { faults += failovers(options, drawing: &random) }
         if let jobs = options.jobs { faults += incidents(of: jobs, options, drawing: &random) }

@@ -68,6 +68,8 @@ package struct Simulation: Hashable, Sendable {
         // A stream in which no recorded seed draws a crowd.
         var crowds = PRNG(seed: ~seed &+ 40001)
         if mutant == nil, focus == nil, crowds.chance(1, in: 200) { options = .crowd(drawing: &crowds) }
+        var losses = PRNG(seed: ~seed &+ 90001)
+        if mutant == nil, focus == nil, losses.chance(1, in: 3), options.allowsKeyLoss { options.letNodesLoseKeys(drawing: &losses) }
         self.options = options
         faults = Fault.all(for: options, drawing: &random)
     }

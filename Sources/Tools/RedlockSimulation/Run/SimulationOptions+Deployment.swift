@@ -63,7 +63,9 @@ extension SimulationOptions {
         case 3: flushNodes(drawing: &random)
         case 4 where discovery == .address: letNamesReturn()
         case 5: upgradeServers(drawing: &random)
-        case 6: deployment.trouble = .lookalikes
+        case 6:
+            deployment.trouble = .lookalikes
+            if random.chance(1, in: 8) { deployment.twist = .eviction }
         default: break
         }
         if discovery == .cluster, random.chance(1, in: 2) { useVoters(drawing: &random) }

@@ -82,6 +82,8 @@ package struct SimulationOptions: Hashable, Sendable {
     package var clocksAreCorrected = false
     /// Whether nodes save every write, so that there is no quarantine.
     package var savesEveryWrite = false
+    /// The `maxmemory-policy` of all servers.
+    var evictionPolicy = "noeviction"
     /// How many nodes fail over, with two servers behind one name: the first ones.
     package var failoverNodes = 0
     /// D, the longest time for which such a name may lead to its former primary.
@@ -102,8 +104,10 @@ package struct SimulationOptions: Hashable, Sendable {
 
     func usesScripts(inProcess index: Int) -> Bool { index >= scriptless }
 
-    /// Whether a holder may rightly lose its lock to another client, after a clock step, a forced release or a flush.
-    var mayLoseKeys: Bool { clocksJump || faults.contains(.takeAway) || faults.contains(.flushAll) }
+    /// Whether a holder may rightly lose its lock to another client, after a clock step, a forced release, an eviction or a flush.
+    var mayLoseKeys: Bool {
+        clocksJump || deployment.twist == .eviction || faults.contains { [.takeAway, .flushAll, .evict, .flush].contains($0) }
+    }
 
     /// The smallest clock step that clients must detect. A smaller one may pass for slewing since the last reading,
     /// which is two seconds old or as old as a restart took, or hide in the round trips of the two readings.
@@ -314,6 +318,7 @@ extension SimulationOptions: CustomStringConvertible {
             + (newcomers > 0 ? ", \(newcomers) new nodes" : "")
             + (asksAtOnce ? ", all ask at once" : "") + (clocksJump ? ", clocks jump" : "")
             + (clocksAreCorrected ? ", clocks are corrected" : "") + (savesEveryWrite ? ", no quarantine" : "")
+            + (evictionPolicy == "noeviction" ? "" : ", \(evictionPolicy)")
             + (hasLongOutages ? ", long outages" : "") + (workload == .mixed ? "" : ", workload \(workload.rawValue)")
             + failoverDescription + (waitingForNodes.map { ", waiting \(ms($0)) for nodes" } ?? "")
             + (jobs?.description ?? "")

@@ -60,6 +60,7 @@ extension Simulator {
             return
         }
         let former = servers[fault.node]
+        if fault.failover.twist == .eviction { evict(on: former, sparingSome: false) }
         promote(successor, after: former, with: fault.failover.data)
         handOverName(fault)
         announceFailover(fault, from: former)

@@ -50,9 +50,11 @@ extension Simulator {
         case .correctClock:
             correct(fault, by: fault.gain)
             end(fault) { self.correct(fault, by: 0) }
-        case .flush:
+        case .evict: evict(on: server, sparingSome: true)
+        case .flush: flush(server)
+        case .deleteKeys:
             record(.outside(.foreignDelete))
-            _ = server.node.apply(.flush, at: server.clock.reading(at: now))
+            server.node.deleteKeys { !$0.isIntactMarker }
         case .arrive:
             start(server)
             server.server.admit(at: server.clock.reading(at: now))
@@ -66,7 +68,7 @@ extension Simulator {
         case .flushAll:
             record(.flushed)
             for server in servers {
-                _ = server.node.apply(.flush, at: server.clock.reading(at: now))
+                server.node.deleteKeys { !$0.isIntactMarker }
                 server.server.admitsFirstTerm = false
             }
         case .takeAway: for resource in 0..<options.resources { takeAway(LockKey(SimulatedClient.resource(resource))) }

@@ -14,7 +14,7 @@ extension Simulator {
         case .migration: strandLocks(fault)
         case .shortDetour: planSecondPromotion(after: former, fault)
         case .clockAhead: servers[fault.node].clock.offset = former.clock.offset + options.maxTTL * 3 / 4
-        case .demotedFirst, .newEpoch, nil: break
+        case .demotedFirst, .newEpoch, .eviction, nil: break
         }
     }
 
@@ -64,11 +64,9 @@ extension Simulator {
     /// Only that shard knows of the migration.
     private func strandLocks(_ fault: Fault) {
         let primary = servers[fault.node]
-        let markers = primary.node.keys.filter { key, _ in
-            if case .lock(let key) = key { key.isReserved } else { false }
+        primary.node.deleteKeys { key in
+            if case .lock(let key) = key { !key.isReserved } else { true }
         }
-        _ = primary.node.apply(.flush, at: primary.clock.reading(at: now))
-        primary.node.keys = markers
         primary.snapshot = primary.node
         guard mutant != .importHidden, let importer = groups[fault.node].bystanders.last else { return }
         importer.server.cluster?.importedSlot = ClusterSlots.slot(of: options.keyPrefix.utf8)

@@ -90,11 +90,12 @@ extension Simulator {
         // The next lookup writes a new marker, and so begins a pause.
         case .deleteMarker: impair([fault.node], .restarting, until: now + options.failoverTiming.lookupValidity.count)
         case .flushAll: impair(servers.indices, .restarting, until: now + options.failoverTiming.lookupValidity.count)
+        case .evict, .flush: impair([fault.node], .restarting, until: keyLossIsNoticedAt)
         // The term goes on only if a client has looked it up within the last W (F4b).
         case .renameDataSet: impair([fault.node], .restarting, until: now)
         // The lookups of a process expire while it is paused.
         case .pause, .suspend: impair(0..<options.failoverNodes, .degraded, until: end, for: fault.process)
-        case .kill, .shutDown, .forgetScripts, .correctClock, .flush, .takeAway, .arrive, .foreignKey, .foreignCooldown, .deploy: break
+        case .kill, .shutDown, .forgetScripts, .correctClock, .deleteKeys, .takeAway, .arrive, .foreignKey, .foreignCooldown, .deploy: break
         }
     }
 

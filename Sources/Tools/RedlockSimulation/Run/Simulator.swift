@@ -101,6 +101,7 @@ final class Simulator: @unchecked Sendable {
         } else if options.deployment.witnesses > 0 {
             for number in 0..<options.failoverNodes { addWitnesses(to: number, drawing: &machineTraits) }
         }
+        for server in allServers { server.server.evictionPolicy = options.evictionPolicy }
         for fault in faults where fault.kind == .arrive { servers[fault.node].isUp = false }
     }
 
