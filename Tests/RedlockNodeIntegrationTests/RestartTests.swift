@@ -65,6 +65,16 @@ struct RestartTests {
         }
     }
 
+    @Test func `a tool's commands run although the server lacks their scripts`() async throws {
+        try await withServerAndNode { server, node async throws in
+            try await server.perform("SET", "k", "old")
+            let script = LockScripts.replaceWithOptions
+            let commands = [["EVALSHA", script.digest, "1", "k", "old", "new"], ["GET", "k"]].map { $0.map { Array($0.utf8) } }
+            #expect(try await node.client.link.commands(commands, timeout: .seconds(30)).map(\.text) == ["OK", "new"])
+            #expect(try await server.cli("SCRIPT", "EXISTS", script.digest) == "1")
+        }
+    }
+
     @Test("after SCRIPT FLUSH the node says that a script is missing and has done nothing; sent in full it is known again")
     func scriptFlush() async throws {
         try await withServerAndNode { server, node async throws in

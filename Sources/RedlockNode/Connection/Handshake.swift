@@ -137,6 +137,7 @@ struct Handshake {
             if case .cluster? = discovery { identity?.clusterNodes = reply }
             if identity?.mode == "cluster" { identity?.servedSlots = reply.text.map { ClusterSlots.served(accordingTo: $0) } }
         case .loadScript(let script):
+            if case .error = reply { break }
             guard reply.text == script.digest else {
                 throw NodeFault(.protocolViolation, "names the \(script.name) script by a digest that is not its SHA-1")
             }
@@ -160,6 +161,8 @@ struct Handshake {
     private func checkError(_ text: String, of step: Step) throws(NodeFault) {
         if let fault = connectionFault(text) { throw fault }
         if isOptional(step) { return }
+        // A full server may refuse to store scripts. It answers their digests with `NOSCRIPT` then, and gets them in full.
+        if case .loadScript = step, NodeFault.indicatesFullMemory(text) { return }
         // A server that cannot be a node, such as a Sentinel, lacks some commands. Saying what it is helps more.
         if isFullyIdentified, let identity, let refusal = Preflight.refusal(of: identity) { throw refusal }
         throw fault(of: step, text)

@@ -61,10 +61,15 @@ extension NodeLink {
 
     /// Sends several commands with one write, and returns their replies in order. `timeout` is for all of them
     /// together.
-    package func commands(_ batch: [[[UInt8]]], timeout: Nanoseconds = .seconds(1)) async throws(NodeFault) -> [RESPValue] {
+    ///
+    /// - Parameter sendsMissingScripts: whether to apply the `ScriptFallback`, which may repeat commands.
+    package func commands(
+        _ batch: [[[UInt8]]], timeout: Nanoseconds = .seconds(1), sendsMissingScripts: Bool = true
+    ) async throws(NodeFault) -> [RESPValue] {
         let outcome: PlainCommands.Outcome = await withCheckedContinuation { continuation in
             eventLoop.execute {
-                self.send(batch, timeout: timeout, postponements: Self.mostPostponements) { continuation.resume(returning: $0) }
+                let send = sendsMissingScripts ? self.send(_:timeout:postponements:then:) : self.sendOnce
+                send(batch, timeout, Self.mostPostponements) { continuation.resume(returning: $0) }
             }
         }
         return try outcome.get()
@@ -102,6 +107,20 @@ extension NodeLink {
     package func send(
         _ batch: [[[UInt8]]], timeout: Nanoseconds, postponements: Int = 0,
         then completion: @escaping (Result<[RESPValue], NodeFault>) -> Void
+    ) {
+        sendOnce(batch, timeout: timeout, postponements: postponements) { outcome in
+            guard case .success(let replies) = outcome, replies.contains(where: { if case .error = $0 { true } else { false } }) else {
+                return completion(outcome)
+            }
+            let fallback = ScriptFallback(batch, replies: replies)
+            self.sendOnce(fallback.remaining, timeout: timeout, postponements: postponements) { rest in
+                completion(rest.map { fallback.settled + $0 })
+            }
+        }
+    }
+
+    private func sendOnce(
+        _ batch: [[[UInt8]]], timeout: Nanoseconds, postponements: Int, then completion: @escaping (PlainCommands.Outcome) -> Void
     ) {
         eventLoop.assertInEventLoop()
         guard !batch.isEmpty else { return completion(.success([])) }

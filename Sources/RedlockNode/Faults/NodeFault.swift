@@ -131,6 +131,9 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     /// Whether an error reply says that another Cluster node owns the key's hash slot.
     static func indicatesMovedSlot(_ errorReply: String) -> Bool { code(of: errorReply) == "MOVED" }
 
+    /// Whether an error reply says that the server has reached `maxmemory`.
+    static func indicatesFullMemory(_ errorReply: String) -> Bool { code(of: errorReply) == "OOM" }
+
     /// Whether an error reply means that the server refuses all writes, and not only one key or command.
     package static func stopsAllWrites(_ errorReply: String) -> Bool {
         indicatesDemotion(errorReply)

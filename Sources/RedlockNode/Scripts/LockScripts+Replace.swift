@@ -18,9 +18,20 @@ extension LockScripts {
             """,
         digest: "fa76430dc1caea2b4647c1d3dc175f107292690d")
 
+    /// The script with which an import replaces the value `ARGV[1]`. The other arguments are those of `SET`, because `replace`
+    /// cannot give a cooldown its expiry in the same step.
+    package static let replaceWithOptions = LockScript(
+        name: "import",
+        source: """
+            if redis.call('GET', KEYS[1]) ~= ARGV[1] then return false end
+            return redis.call('SET', KEYS[1], unpack(ARGV, 2))
+            """,
+        digest: "b4e65347d0b74bf5ebd1eb5d6250e846e57b2d99")
+
     /// The commands that replace the value `old`, or nil for a missing key, and do nothing if the key has another.
     ///
-    /// They load the script and name it by its digest, because the permissions for locks do not include `EVAL`.
+    /// They load the script and name it by its digest, because the permissions for locks do not include `EVAL`. If the server
+    /// cannot load the script, `ScriptFallback` sends it in full.
     package static func commands(replacing old: [UInt8]?, with new: [UInt8], in key: [UInt8], usesScripts: Bool) -> [[[UInt8]]] {
         func words(_ texts: String...) -> [[UInt8]] { texts.map { Array($0.utf8) } }
         guard usesScripts else {

@@ -229,7 +229,8 @@ struct NodeFactCollector: Sendable {
             let probe = ACLProbe(
                 prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts,
                 discovery: endpoint.failover?.discovery, voter: endpoint.voter)
-            let replies = try await node.replies(to: probe.attempts.map(\.arguments))
+            // Each reply must show the permission for the very command that was attempted.
+            let replies = try await node.replies(to: probe.attempts.map(\.arguments), sendsMissingScripts: false)
             (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
             facts.isUserReadOnly = probe.showsReadOnlyUser(replies)
             try await readAppendOnlyFile(node, &facts)

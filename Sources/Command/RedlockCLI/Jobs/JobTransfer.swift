@@ -14,11 +14,6 @@ struct JobTransfer {
 
     /// How often a job is written, while other processes change its keys in between.
     private static let mostWrites = 3
-    /// Replaces the value `ARGV[1]`. `LockScripts.replace` cannot give a cooldown its expiry in the same step.
-    private static let replaceScript = """
-        if redis.call('GET', KEYS[1]) ~= ARGV[1] then return false end
-        return redis.call('SET', KEYS[1], unpack(ARGV, 2))
-        """
 
     init(_ deployment: Deployment) {
         nodes = NodeConnections(deployment)
@@ -96,20 +91,20 @@ struct JobTransfer {
         let responses = await nodes.query { node, _ throws(NodeFault) in
             let writes = merges.flatMap { $0.writes(onNode: node.id.index) }
             let needsScript = usesScripts && writes.contains { $0.old != nil }
-            let digest = needsScript ? try await node.send(["SCRIPT", "LOAD", Self.replaceScript]).text : nil
-            let replies = try await node.replies(inBatchesTo: writes.map { Self.command(for: $0, under: prefix, digest: digest) })
+            let load = needsScript ? [["SCRIPT", "LOAD", LockScripts.replaceWithOptions.source].asBytes] : []
+            let commands = load + writes.map { Self.command(for: $0, under: prefix, usesScripts: usesScripts) }
+            let replies = try await node.replies(inBatchesTo: commands)
             for case .error(let text) in replies { throw NodeFault(errorReply: text, of: node.spelling) }
         }
         writeFaults = responses.map(\.fault)
     }
 
-    /// - Parameter digest: that of `replaceScript`; nil for a server that is used without scripts.
-    private static func command(for write: JobMerge.Write, under prefix: String, digest: String?) -> [[UInt8]] {
+    private static func command(for write: JobMerge.Write, under prefix: String, usesScripts: Bool) -> [[UInt8]] {
         let key = prefix + write.name
         let value = [write.new] + (write.expiresAtMs.map { ["PXAT", "\($0)"].asBytes } ?? [])
         guard let old = write.old else { return ["SET", key].asBytes + value + ["NX"].asBytes }
-        guard let digest else { return ["SET", key].asBytes + value + ["IFEQ"].asBytes + [old] }
-        return ["EVALSHA", digest, "1", key].asBytes + [old] + value
+        guard usesScripts else { return ["SET", key].asBytes + value + ["IFEQ"].asBytes + [old] }
+        return ["EVALSHA", LockScripts.replaceWithOptions.digest, "1", key].asBytes + [old] + value
     }
 
     // MARK: Reading

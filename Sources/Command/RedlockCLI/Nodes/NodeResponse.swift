@@ -33,8 +33,10 @@ struct ConnectedNode: Sendable {
     var spelling: URLSpelling { link.endpoint.spelling }
 
     /// Sends the commands in one pipeline. Error replies are returned, not thrown.
-    func replies(to commands: [[[UInt8]]]) async throws(NodeFault) -> [RESPValue] {
-        do { return try await link.commands(commands, timeout: timeout) } catch  where error.kind == .timedOut {
+    func replies(to commands: [[[UInt8]]], sendsMissingScripts: Bool = true) async throws(NodeFault) -> [RESPValue] {
+        do {
+            return try await link.commands(commands, timeout: timeout, sendsMissingScripts: sendsMissingScripts)
+        } catch  where error.kind == .timedOut {
             throw NodeFault(.timedOut, "did not answer within \(timeout.duration.text)\(Self.remedy(after: timeout))")
         }
     }
