@@ -26,9 +26,11 @@ extension EndToEnd {
                 for (first, second) in zip(programs, programs.reversed()) {
                     let holder = try await Holder(first, script: Holder.started("exec sleep 600"))
                     defer { holder.remove() }
-                    for command in [["run", "y", "--quiet", "--", "true"], ["inspect", "x"]] {
+                    let run = ["run", "y", "--quiet", "--try", "--wait-for-nodes", "3s", "--", "true"]
+                    for command in [run, ["inspect", "x"]] {
                         #expect(try await first.start(command).end.errors == "")
-                        #expect(try await second.start(command).end.errors.contains("?voters="), "\(command)")
+                        let result = try await second.start(command).end
+                        #expect(result.errors.contains("?voters=") && (command != run || result.status == 75), "\(result)")
                     }
                     #expect(try await second("doctor", "--json").output.contains("?voters="))
                     holder.process.signal(SIGTERM)

@@ -386,7 +386,7 @@ struct DiagnosisTests {
         }
         func list(_ clients: [(String, SharedSettings)]) -> Set<ConnectedClient> {
             let lines = clients.enumerated().map { "addr=10.0.0.\($0.offset):5 name=\($0.element.1.name(behind: $0.element.0))" }
-            return ConnectedClient.all(in: lines.joined(separator: "\n"))
+            return ClientList(lines.joined(separator: "\n")).clients
         }
         let same = try deployment()
         func found(_ clients: [(String, SharedSettings)], own: Deployment? = nil, unused: Int? = nil) -> [Finding] {

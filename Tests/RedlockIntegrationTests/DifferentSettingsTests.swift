@@ -1,10 +1,13 @@
+import FaultyLinks
 import Logging
+import NIOCore
 import RedisServers
 import Redlock
 import TestSupport
 import Testing
 
-/// Two clients that differ in a setting that all must share can hold the same lock, so the second one says it.
+/// Two clients that differ in a setting that all must share can hold the same lock, so the second one warns, pauses for
+/// longer, or acquires no locks.
 @Suite(.takesTurns, .timeLimit(.minutes(2))) struct DifferentSettingsTests {
     /// What a client logs about one that was there before, apart from what it says about the servers.
     private func warnings(
@@ -57,6 +60,66 @@ import Testing
                 await second.shutdown()
                 let lines = log.lines.filter { $0.contains("another client") }
                 #expect(lines.allSatisfy { $0.hasPrefix("notice") && $0.contains("names other hosts") }, "\(lines)")
+            }
+        }
+    }
+
+    private func refusal(of redlock: Redlock) async throws -> String {
+        let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("billing", ttl: .seconds(30)) }
+        #expect(error?.code == .unreachable)
+        return error?.message ?? ""
+    }
+
+    @Test func `a client acquires nothing beside one with a conflicting node list, even on its slowest node`() async throws {
+        try await withRedisFleet(3) { fleet in
+            let proxy = try await FaultProxy(clients: 1, nodePorts: fleet.servers.map(\.port))
+            try await ending(with: { await proxy.stop() }) {
+                try await withRedlock(proxy.urls(for: 0)) { three in
+                    // This client is connected first, and has found nobody.
+                    _ = try await three.status(of: "billing")
+                    try await eventually("it is connected to all") { try await fleet[2].cli("CLIENT", "LIST").contains("nodes3-") }
+                    try await fleet[2].perform("ACL", "SETUSER", "blind", "on", ">pw", "~*", "&*", "+@all", "-client|list")
+                    let blind = "redis://blind:pw@127.0.0.1:\(fleet[2].port)"
+                    try await withRedlock([blind], { $0.connection.clientName = "one" }) { one in
+                        let lease = try await one.acquire("billing", ttl: .seconds(30))
+                        await proxy.links[0][2].begin(0, LinkCondition(delay: .milliseconds(100)))
+                        // A census is recent enough for a second.
+                        try await Task.sleep(for: .milliseconds(1_100))
+                        #expect(try await refusal(of: three).contains("the client one@127.0.0.1, which lists 1 node instead of 3"))
+                        await proxy.links[0][2].end(0)
+                        try await eventually("it no longer announces its settings") {
+                            try await !fleet[2].cli("CLIENT", "LIST").contains("nodes3-")
+                        }
+                        _ = try await three.status(of: "billing")
+                        await lease.release()
+                    }
+                    try await three.acquire("billing", ttl: .seconds(30), waiting: .seconds(60)).release()
+                    #expect(try await fleet[2].cli("CLIENT", "LIST").contains("nodes3-"))
+
+                    try await withRedlock([fleet[1].url], { $0.lanes = 2 }) { late in
+                        #expect(try await refusal(of: late).contains("lists 3 nodes instead of 1"))
+                        try await three.acquire("other", ttl: .seconds(30)).release()
+                    }
+                }
+            }
+        }
+    }
+
+    @Test func `a client keeps the longer quarantine of one that has left`() async throws {
+        try await withRedisServer { server in
+            try await server.admit()
+            var configuration = RedlockConfiguration.test([server.url])
+            (configuration.maxTTL, configuration.quarantinesRestartedNodes) = (.seconds(1), true)
+            let log = RecordedLog(from: .notice)
+            let short = try Redlock(configuration: configuration, logger: log.logger)
+            try await ending(with: { await short.shutdown() }) {
+                try await short.acquire("a", ttl: .seconds(1)).release()
+                try await withRedlock([server.url], { ($0.maxTTL, $0.connection.clientName) = (.seconds(600), "long") }) { _ in
+                    try await eventually("a routine census") { log.lines.contains { $0.contains("long@127.0.0.1 has a larger maxTTL") } }
+                }
+                try await server.wipe()
+                try await eventually("the quarantine") { short.outage?.retryAfter ?? .zero > .seconds(300) }
+                #expect(short.outage?.message.contains("the client long@127.0.0.1 needs a longer pause") == true)
             }
         }
     }

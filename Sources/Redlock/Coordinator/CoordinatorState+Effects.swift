@@ -48,6 +48,7 @@ extension CoordinatorState {
             sendRelease(of: token, for: record, to: nodes, until: until, at: now)
         case .granted:
             updateStatistics(for: record) { $0.granted += 1 }
+            nodeGroup.peers.recordAcquisition()
             record.publishValidity()
             leases.markHeld(record, since: now)
             if !record.loopState.isProvisional { record.cooldown?.recordGrant(at: now, nodeTimeMs: nodeTimeMs(of: now, at: now)) }

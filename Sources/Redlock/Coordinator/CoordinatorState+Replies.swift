@@ -50,6 +50,8 @@ extension CoordinatorState {
         if vote == .failed, ticket.kind.takesLock { nodeGroup.recordFailure(of: ticket.kind, for: record.key, on: id, at: now) }
         if vote == .refused { nodeGroup.probeForRecovery(afterRefusalBy: id, at: now) }
         if case .granted = vote, ticket.kind.takesLock {
+            // The request may have been sent before a census found the conflict (C26).
+            guard !nodeGroup.peers.isRefusing else { return step(record, .voted(id, .ignored, round), at: now) }
             nodeGroup.recordGrant(of: ticket.kind, for: record.key, by: id)
             deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)
         } else {

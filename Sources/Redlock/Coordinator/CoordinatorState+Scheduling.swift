@@ -11,6 +11,7 @@ extension CoordinatorState {
     ///
     /// An attempt that began anyway would spend its timeout and its validity in the nodes' input queues.
     mutating func attempt(_ record: LeaseRecord, at now: Instant) {
+        if record.loopState.machine.attempts == 0 { nodeGroup.peers.callWillAttempt(at: now) }
         if leases.postponed.isEmpty, requests.paced.isEmpty, nodeGroup.flushToMakeRoom(at: now) {
             beginAttempt(record, at: now)
         } else {
@@ -56,6 +57,7 @@ extension CoordinatorState {
             attempt(record, at: now)
         } else if record.loopState.isPostponed, now >= record.latestStart {
             leases.postponed.remove(record)
+            nodeGroup.peers.stopHoldingAttempts()
             // If the nodes are still overloaded, the attempt asks none of them and fails. It would only delay other requests.
             beginAttempt(record, at: now, availability: nodeGroup.flushToMakeRoom(at: now) ? nil : .nobody)
         } else if !record.loopState.isPostponed, let wakeAt = record.wakeAt, now >= wakeAt {

@@ -24,6 +24,7 @@ final class QuorumCoordinator: Sendable {
     let environment: ClientEnvironment
     let configuration: ValidatedConfiguration
     let logger: LogQueue
+    let lane: Lane
     let statistics = Mutex(RedlockStatistics())
     let nodes: [NodeClient]
     let lateness: LatenessMonitor
@@ -43,8 +44,10 @@ final class QuorumCoordinator: Sendable {
     typealias Event = (inout CoordinatorState) -> Void
 
     init(
-        _ configuration: ValidatedConfiguration, on eventLoop: any EventLoop, in environment: ClientEnvironment, logger: LogQueue
+        _ configuration: ValidatedConfiguration, on eventLoop: any EventLoop, in environment: ClientEnvironment, logger: LogQueue,
+        lane: Lane = Lane()
     ) throws(RedlockError) {
+        self.lane = lane
         self.configuration = configuration
         self.eventLoop = eventLoop
         self.executor = ClosureExecutor { eventLoop.execute($0) }

@@ -23,7 +23,6 @@ extension Redlock {
     }
 
     /// What is wrong with this client's settings: a server that is listed twice, or other clients that disagree.
-    /// Waits for a `ClientCensus` that is under way.
     ///
     /// - Parameter mildest: the least serious kind of difference to report.
     package func settingsFaults(from mildest: SharedSettings.Difference.Kind) async -> [String] {
@@ -31,12 +30,10 @@ extension Redlock {
         let configuration = runtime.configuration
         let faults = coordinator.eventLoop.flatSubmit { () -> EventLoopFuture<[String]> in
             let duplicates = coordinator.withState { $0.nodeGroup.duplicateNodes } ?? []
-            guard let census = coordinator.withState({ $0.nodeGroup.census }) ?? nil else {
-                return coordinator.eventLoop.makeSucceededFuture(duplicates)
-            }
+            guard let peers = coordinator.withState(\.nodeGroup.peers) else { return coordinator.eventLoop.makeSucceededFuture([]) }
             let promise = coordinator.eventLoop.makePromise(of: [String].self)
-            census.whenOver { clients in
-                let mismatch = SettingsMismatch(among: clients ?? [], from: configuration.sharedSettings, nodes: configuration.endpoints)
+            peers.withClients { clients in
+                let mismatch = SettingsMismatch(among: clients, from: configuration.sharedSettings, nodes: configuration.endpoints)
                 guard let mismatch, mismatch.kind >= mildest else { return promise.succeed(duplicates) }
                 promise.succeed(duplicates + [mismatch.description])
             }

@@ -21,6 +21,7 @@ package final class NodeLink: @unchecked Sendable {
 
     let access: NodeAccess
     private let handshakeKind: Handshake.Kind
+    private var clientName: String
     private(set) weak var owner: (any NodeLinkOwner)?
     // Properties that are used for every batch or reply skip the run-time check for overlapping accesses.
     #if !DEBUG
@@ -43,6 +44,7 @@ package final class NodeLink: @unchecked Sendable {
     init(_ access: NodeAccess, handshake: Handshake.Kind) {
         self.access = access
         handshakeKind = handshake
+        clientName = access.options.clientName
         stallMonitor = StallMonitor(access.options)
         backoff = ReconnectBackoff(access.options.reconnect, seed: access.environment.seed())
     }
@@ -190,8 +192,15 @@ package final class NodeLink: @unchecked Sendable {
     /// The handshake for a new connection, with the latest credentials.
     func makeHandshake() -> Handshake {
         Handshake(
-            credentials: access.credentials, database: endpoint.database, clientName: access.options.clientName, kind: handshakeKind,
+            credentials: access.credentials, database: endpoint.database, clientName: clientName, kind: handshakeKind,
             discovery: endpoint.failover?.discovery, spelling: endpoint.spelling, intactMarker: owner?.intactMarkerKey)
+    }
+
+    /// Changes the link's name in `CLIENT LIST`, except for a connection that is in the middle of its handshake.
+    package func rename(to name: String) {
+        eventLoop.assertInEventLoop()
+        clientName = name
+        send(["CLIENT", "SETNAME", name])
     }
 
     // MARK: The connect timeout

@@ -13,12 +13,13 @@ package struct FailoverTiming: Sendable {
     package let lookupValidity: Nanoseconds
     /// How long clients may still count a former primary's votes after the first client has found the new primary,
     /// measured on the new primary's clock (X in Protocol.md).
-    package let overlap: Nanoseconds
+    package private(set) var overlap: Nanoseconds
     /// How long a new primary's grants are ignored, so that all locks of the former primary expire first. It is
     /// measured on the new primary's clock (X + Q in rule F3).
-    package let pause: Nanoseconds
+    package private(set) var pause: Nanoseconds
     /// The longest time that D can take on the client's clock.
     let longestDelay: Nanoseconds
+    private let delay: Nanoseconds
     private let longestLock: Nanoseconds
     private let drift: DriftBound
 
@@ -28,6 +29,7 @@ package struct FailoverTiming: Sendable {
     ///   - delay: how long a client may still be directed to a former primary after a failover (D).
     ///   - longestLock: the longest time that any client's lock can last (Q).
     package init(delay: Nanoseconds, longestLock: Nanoseconds, drift: DriftBound) {
+        self.delay = delay
         self.drift = drift
         self.longestLock = longestLock
         lookupValidity = min(Self.longestLookupValidity, longestLock / 4)
@@ -35,6 +37,14 @@ package struct FailoverTiming: Sendable {
         overlap = trueOverlap + drift.divergence(over: trueOverlap)
         pause = overlap + longestLock
         longestDelay = delay + drift.drift(over: delay)
+    }
+
+    /// Lengthens the overlap and the pause to those that other clients need (C25). This client's lookups stay as frequent.
+    mutating func lengthen(toCover others: PauseBasis) {
+        let basis = PauseBasis(longestLock: longestLock, drift: drift, failoverDelay: delay).covering(others)
+        let longer = FailoverTiming(delay: basis.failoverDelay ?? delay, longestLock: basis.longestLock, drift: basis.drift)
+        overlap = max(overlap, longer.overlap)
+        pause = max(pause, longer.pause)
     }
 
     /// How often a client reads the `TermMarker`.

@@ -92,6 +92,15 @@ final class TermKeeper {
         if let tracker { client?.session?.follow(tracker, isNewPause: false) }
     }
 
+    /// Lengthens the pause of the current term and of all later ones (C25).
+    func lengthenPause(toCover basis: PauseBasis) {
+        follower.timing.lengthen(toCover: basis)
+        tracker?.lengthenPause(to: timing, at: now)
+        guard let tracker, let session = client?.session else { return }
+        session.follow(tracker, isNewPause: now < tracker.window.votesFrom)
+        publishWindow(after: nil, in: session)
+    }
+
     // MARK: A new connection
 
     /// Records a new connection's server in the marker (F2), and then calls `activate`.
@@ -149,7 +158,7 @@ final class TermKeeper {
     ///
     /// - Parameter formerEvictions: what the client knew about the evictions of its previous server.
     func adoptTerm(of session: VotingSession, formerEvictions: EvictionHistory) {
-        guard let next = session.takeEstablishedTerm() else { return }
+        guard var next = session.takeEstablishedTerm() else { return }
         let previous = tracker
         follower.stopLookingAgain()
         isReadingMarker = false
@@ -158,6 +167,8 @@ final class TermKeeper {
         if let previous, previous.marker.term.runID != next.marker.term.runID {
             heirs?.beginSuccession(from: previous, formerEvictions, to: next.marker.term, over: connection, keeper: self)
         }
+        // A longer pause may have become known since the term was established.
+        next.lengthenPause(to: timing, at: now)
         tracker = next
         if let server = connection.server, let location = connection.location { heirs?.recordPrimary(server, at: location) }
         session.follow(next, isNewPause: false)

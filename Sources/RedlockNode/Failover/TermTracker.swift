@@ -32,13 +32,17 @@ struct VotingWindow: Equatable {
 
 /// Computes the `VotingWindow` of one connection, from this client's lookups and from the `TermMarker`. A pure value.
 struct TermTracker {
-    private let timing: FailoverTiming
+    private var timing: FailoverTiming
     /// The latest marker that names the connected server.
     private(set) var marker: TermMarker
     private(set) var window: VotingWindow
     /// The server's time in the latest `TermReading`. It precedes the start of any later lookup, so it can safely be
     /// recorded as that lookup's time.
     private(set) var serverTime: Nanoseconds
+    /// When `serverTime` was received.
+    private var readAt: Instant
+    /// The end of a pause that was over, and has resumed because another client needs a longer one.
+    private var resumedPauseEnd = Instant.distantPast
     /// Until this instant the server's clock is distrusted, because it was stepped. Meanwhile its timestamps neither
     /// shorten the pause nor let votes count for longer.
     private var distrustsClockUntil = Instant.distantPast
@@ -53,6 +57,7 @@ struct TermTracker {
         self.timing = timing
         marker = reading.marker
         serverTime = reading.serverTime
+        readAt = reading.answeredAt
         window = Self.pause(in: reading, timing, trustingClock: true)
         isPauseRepeated = previous?.repeatsPause(marker) ?? false
         if let previous, previous.marker.term.runID == marker.term.runID { resume(previous, with: reading) }
@@ -62,6 +67,7 @@ struct TermTracker {
     /// Keeps an earlier connection's distrust of the same server's clock, and with it the pause (Protocol.md#clock-steps).
     private mutating func resume(_ previous: TermTracker, with reading: TermReading) {
         distrustsClockUntil = previous.distrustsClockUntil
+        resumedPauseEnd = previous.resumedPauseEnd
         guard reading.answeredAt < distrustsClockUntil else { return }
         guard previous.marker.since == marker.since else {
             window = Self.pause(in: reading, timing, trustingClock: false)
@@ -76,6 +82,17 @@ struct TermTracker {
     mutating func recordLookup(of term: Term, startedAt: Instant) {
         guard term == marker.term else { return }
         window.countsUntil = max(window.countsUntil, startedAt + timing.lookupValidity)
+    }
+
+    /// Applies a longer overlap and pause to the current term, even if its shorter pause is over (C25).
+    mutating func lengthenPause(to longer: FailoverTiming, at now: Instant) {
+        guard longer.pause > timing.pause || longer.overlap > timing.overlap else { return }
+        timing = longer
+        let reading = TermReading(marker: marker, serverTime: serverTime, askedAt: readAt, answeredAt: readAt)
+        let pause = Self.pause(in: reading, timing, trustingClock: readAt >= distrustsClockUntil)
+        if now >= window.votesFrom { resumedPauseEnd = pause.votesFrom }
+        window.votesFrom = max(window.votesFrom, pause.votesFrom)
+        window.extensionsFrom = max(window.extensionsFrom, pause.extensionsFrom)
     }
 
     /// When the latest lookup that found this term began.
@@ -111,6 +128,7 @@ struct TermTracker {
         isPauseRepeated = repeatsPause(reading.marker)
         marker = reading.marker
         serverTime = reading.serverTime
+        readAt = reading.answeredAt
         let trustsClock = reading.answeredAt >= distrustsClockUntil
         let pause = Self.pause(in: reading, timing, trustingClock: trustsClock)
         // The script keeps `since` across a new replication id or epoch only if the term goes on (F4b, F4c).
@@ -169,8 +187,8 @@ struct TermTracker {
     }
 
     /// Whether other clients may have counted the server's votes during what this client takes for its pause: before it was
-    /// repeated (F5b), or because they connected after a clock step, and found it over.
-    func isPauseDoubtful(at now: Instant) -> Bool { isPauseRepeated || now < doubtsPauseUntil }
+    /// repeated (F5b) or resumed (C25), or because they connected after a clock step, and found it over.
+    func isPauseDoubtful(at now: Instant) -> Bool { isPauseRepeated || now < max(doubtsPauseUntil, resumedPauseEnd) }
 
     /// Until when a clock step makes a pause doubtful. While this client distrusts the server's clock, it waits out each pause
     /// that it finds in full. The last such pause can begin at `distrustsClockUntil`, and so ends one whole pause later.

@@ -46,6 +46,17 @@ extension NodeClient {
     /// How long a grant that arrives at `now` must wait before it counts, because the server's clock was stepped (C4).
     package func grantDelay(at now: Instant) -> Nanoseconds { quarantine.forwardSteps.grantDelay(at: now) }
 
+    /// Lengthens this node's pauses to those that another client needs, for the rest of this client's life (C25).
+    ///
+    /// - Returns: whether they were shorter.
+    package func lengthenPauses(toCover basis: PauseBasis, of client: ConnectedClient) -> Bool {
+        let wasPaused = quarantineEnd(at: environment.now()) != nil
+        guard quarantine.lengthenPauses(toCover: basis, of: client.description) else { return false }
+        termKeeper?.lengthenPause(toCover: basis)
+        if !wasPaused, termKeeper == nil, let identity { pollAdmissionMark(of: identity) }
+        return true
+    }
+
     /// Polls the `AdmissionMark` until the quarantine ends or there is a new handshake.
     ///
     /// The interval is a tenth of the time since the handshake, and at least a second. That makes some thirty small

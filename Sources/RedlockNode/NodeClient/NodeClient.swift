@@ -13,6 +13,8 @@ package final class NodeClient: @unchecked Sendable {
     let environment: ClientEnvironment
     /// Follows the primary of a node that fails over; nil for a plain node.
     private(set) var termKeeper: TermKeeper?
+    /// Notices when a plain URL moves to another server; nil for a node that fails over.
+    private(set) var routeWatch: RouteWatch?
     /// The subscriber that must stay on the same server as this client.
     private weak var subscriber: HandoverSubscriber?
 
@@ -78,6 +80,7 @@ package final class NodeClient: @unchecked Sendable {
             quarantine: duration, longestLock: options.longestLock, drift: options.drift, isOnlyNode: options.isOnlyNode,
             keyLoss: KeyLossDetector(scope: lossScope, database: endpoint.database, isObserver: options.isObserver))
         termKeeper = TermKeeper(for: self)
+        routeWatch = RouteWatch(for: self)
         link.attach(to: self)
         for provider in access.ownProviders {
             provider.reportFallback = { [weak self] in self?.delegate?.node(id, triesLastCredentialsBecause: $0) }
@@ -246,7 +249,8 @@ extension NodeClient: NodeLinkOwner {
         // The first reading is the baseline against which later clock steps show.
         readClock(at: environment.now())
         publishAdmissionMark()
-        if termKeeper != nil { keepSubscriberOnPrimary() }
+        if server.mayHaveReplicas { routeWatch?.watch(connection) }
+        if termKeeper != nil || quarantine.isRerouted(at: environment.now()) { keepSubscriberOnPrimary() }
     }
 
     func linkIsDown() {
@@ -258,5 +262,6 @@ extension NodeClient: NodeLinkOwner {
     func linkIsClosed() {
         session = nil
         termKeeper?.close()
+        routeWatch?.stop()
     }
 }

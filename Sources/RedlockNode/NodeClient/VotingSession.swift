@@ -60,6 +60,7 @@ final class VotingSession: ConnectionReader {
         spelling = client.endpoint.spelling
         verifier = VoteVerifier(verifiesExtensions: client.termKeeper != nil)
         keyChecks = KeyLossChecks(prefix: client.options.keyPrefix, voter: client.endpoint.voter)
+        verifier.isPauseDoubtful = client.quarantine.isRerouted(at: client.environment.now())
         verifier.handshakeBegan(at: client.environment.now())
     }
 
@@ -301,6 +302,7 @@ final class VotingSession: ConnectionReader {
         if isVerified {
             if verifier.keyEvidence == .complete { waiters.verifiedUntil = sentAt }
             client.rights.roleDenial = nil
+            if verifier.mayHaveReplicas { client.routeWatch?.watch(connection) }
         } else {
             let fault = reply.head.map { NodeFault(errorReply: reply.text($0), of: spelling) }
             client.recordLockError(fault)
@@ -358,7 +360,10 @@ final class VotingSession: ConnectionReader {
         var replies: [RESPValue] = []
         let collect = { (reply: RESPValue) in
             replies.append(reply)
-            if replies.count == commands.count { completion(replies) }
+            guard replies.count == commands.count else { return }
+            let fallback = ScriptFallback(commands, replies: replies)
+            guard !fallback.remaining.isEmpty else { return completion(fallback.settled) }
+            self.send(fallback.remaining) { completion(fallback.settled + $0) }
         }
         connection.writeCommands(commands, as: .query(collect))
     }

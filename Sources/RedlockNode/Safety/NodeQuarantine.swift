@@ -28,7 +28,7 @@ struct NodeQuarantine {
     /// The length of the restart quarantine; nil if votes count however young the server is.
     private let duration: Nanoseconds?
     /// The longest time that any client's lock can last.
-    private let longestLock: Nanoseconds
+    private var longestLock: Nanoseconds
     private let drift: DriftBound
     /// Whether the configuration has no other node, so that extensions may count during the quarantine (F5).
     private let isOnlyNode: Bool
@@ -48,6 +48,17 @@ struct NodeQuarantine {
     /// The end of the quarantine after this client saw the replication id of a server change that hides its promotions.
     /// Most such changes are harmless, so the quarantine is not the endless one of a known former replica.
     private var possiblePromotionQuarantineEnd = Instant.distantPast
+    /// When this client last found another server process at this address.
+    private var restartObservedAt = Instant.distantPast
+    /// Whether the client has left a server because its URL routes to another one, and has not connected again yet.
+    private var isRerouting = false
+    /// The end of the quarantine after that (C27).
+    private var reroutingQuarantineEnd = Instant.distantPast
+    /// The pauses that other clients need, and the last client that has lengthened them; nil if this client's own are long enough.
+    private var longerPause: (basis: PauseBasis, client: String)?
+    /// When the restart quarantine ends by `longerPause`. Clients that don't know of it count the server's votes sooner. So, as
+    /// after a clock step, the additional time stops only new locks, and a missing key raises doubt.
+    private var longerQuarantineEnd = Instant.distantPast
     /// Whether the server lacks a `seen` marker from which later clients could tell its age.
     private var needsSighting = false
     /// The instant since which this client has known the server with the same run id and replication id, and without a clock step.
@@ -91,6 +102,7 @@ struct NodeQuarantine {
         let previous = self.server
         let isSameProcess = previous?.runID == server.runID
         if previous != nil, !isSameProcess {
+            restartObservedAt = server.readAt
             observedRestartQuarantineEnd = endOfQuarantine(startingAt: server.readAt)
             isClockOfFormerProcess = true
         }
@@ -101,10 +113,12 @@ struct NodeQuarantine {
         }
         let isSameData = isSameProcess && previous?.replicationID == server.replicationID
         if !isSameData { watchedSince = server.readAt }
-        if isSameProcess, !isSameData, server.hidesPromotions {
+        if isRerouting || (isSameProcess && !isSameData && server.hidesPromotions) {
             // Persistence does not save a replica's keys, so this holds even if the restart quarantine is off.
             possiblePromotionQuarantineEnd = server.readAt + longestLock + drift.drift(over: longestLock * 2)
         }
+        if isRerouting { reroutingQuarantineEnd = possiblePromotionQuarantineEnd }
+        isRerouting = false
         // A server gets a new replication id with its first replica too, and keeps its keys then.
         keyLoss.recordHandshake(with: server, isSameData: isSameData || (isSameProcess && !server.wasReplica))
         needsSighting = Self.lacksSighting(server)
@@ -113,6 +127,24 @@ struct NodeQuarantine {
         stepsSinceHandshake = .zero
         lastSeenAlive = server.readAt
         updateRestartQuarantineEnd()
+    }
+
+    /// Records that the URL routes to another server while this one still runs (C27). The next connection's server is quarantined
+    /// even for extensions, because other clients may still be using the other one.
+    mutating func recordRerouting() { isRerouting = true }
+
+    /// Lengthens all pauses to those that `client` needs, including pauses that have just ended (C25). A term's pause is
+    /// lengthened by its `TermTracker`.
+    ///
+    /// - Returns: whether they were shorter.
+    mutating func lengthenPauses(toCover basis: PauseBasis, of client: String) -> Bool {
+        let current = longerPause?.basis ?? PauseBasis(longestLock: longestLock, drift: drift)
+        let longer = current.covering(basis)
+        guard longer != current else { return false }
+        longerPause = (longer, client)
+        longestLock = longer.longestLock
+        updateRestartQuarantineEnd()
+        return duration != nil
     }
 
     /// Records that the server has answered a request, and so was running when the request was sent.
@@ -181,14 +213,17 @@ struct NodeQuarantine {
         restartQuarantineEnd = server.isAdmitted ? server.readAt : max(observedRestartQuarantineEnd, endByUptime)
         // An admission marker that names only the process outlives a promotion.
         restartQuarantineEnd = max(restartQuarantineEnd, possiblePromotionQuarantineEnd)
+        longerQuarantineEnd = .distantPast
+        guard let basis = longerPause?.basis, duration != nil, !server.isAdmitted else { return }
+        longerQuarantineEnd = max(endOfQuarantine(byAgeOf: server, for: basis), endOfQuarantine(startingAt: restartObservedAt, for: basis))
     }
 
     /// When the server is old enough to vote. An impossible uptime is as useless on each new connection as on the first,
     /// so the time for which this client has known the server counts too.
-    private func endOfQuarantine(byAgeOf server: ServerIdentity) -> Instant {
-        let end = server.trusted(after: duration, drift: drift)
+    private func endOfQuarantine(byAgeOf server: ServerIdentity, for basis: PauseBasis? = nil) -> Instant {
+        let end = server.trusted(after: basis?.pause ?? duration, drift: basis?.drift ?? drift)
         guard server.impossibleUptime != nil, !server.wasReplica else { return end }
-        return min(end, endOfQuarantine(startingAt: watchedSince))
+        return min(end, endOfQuarantine(startingAt: watchedSince, for: basis))
     }
 
     /// How far a new process overstates its uptime, given that it started after the last answer of its predecessor.
@@ -199,20 +234,25 @@ struct NodeQuarantine {
     }
 
     /// When every lock that was held at `start` has expired, even if this client's clock runs fast.
-    private func endOfQuarantine(startingAt start: Instant) -> Instant {
+    ///
+    /// - Parameter basis: nil for this client's own settings.
+    private func endOfQuarantine(startingAt start: Instant, for basis: PauseBasis? = nil) -> Instant {
         guard let duration else { return start }
-        return start + duration + drift.drift(over: duration * 2)
+        let length = basis?.pause ?? duration
+        return start + length + (basis?.drift ?? drift).drift(over: length * 2)
     }
 
     // MARK: Conclusions
 
     /// When the server's votes begin to count, after the restart quarantine and any pause for clock steps or lost keys.
-    var votesFrom: Instant { max(restartQuarantineEnd, forwardSteps.quarantineEnd, keyLossPauseEnd) }
+    var votesFrom: Instant { max(restartQuarantineEnd, longerQuarantineEnd, forwardSteps.quarantineEnd, keyLossPauseEnd) }
 
     /// When every lock that the server may have evicted or flushed has expired (C23, C24); `distantPast` if it has lost none.
     var keyLossPauseEnd: Instant { pauseEnd(after: keyLoss.latest) }
 
-    private func pauseEnd(after loss: KeyLoss?) -> Instant { loss.map { endOfQuarantine(startingAt: $0.latestAt) } ?? .distantPast }
+    private func pauseEnd(after loss: KeyLoss?) -> Instant {
+        loss.map { endOfQuarantine(startingAt: $0.latestAt, for: longerPause?.basis) } ?? .distantPast
+    }
 
     /// What the proof of an heir must know about the evictions of the server, when that has just been replaced (F6).
     func evictionHistory(at now: Instant) -> EvictionHistory {
@@ -253,7 +293,7 @@ struct NodeQuarantine {
     /// - Parameter isTermSettled: false while an heir may yet end the failover pause.
     func settledTimeLeft(at now: Instant, isTermSettled: Bool) -> Nanoseconds? {
         let certainEnd = pauseEnd(after: keyLoss.certain)
-        let hasOtherPause = now < max(restartQuarantineEnd, forwardSteps.quarantineEnd)
+        let hasOtherPause = now < max(restartQuarantineEnd, longerQuarantineEnd, forwardSteps.quarantineEnd)
         if isTermSettled, hasOtherPause { return expectedTimeLeft(at: now) }
         return now < certainEnd ? certainEnd - now : nil
     }
@@ -264,6 +304,9 @@ struct NodeQuarantine {
 
     /// Whether this client has seen another server process at this address, so the server cannot be a new node.
     var hasRestarted: Bool { observedRestartQuarantineEnd > .distantPast }
+
+    /// Whether other clients may count the server's votes during its quarantine, because only this one has seen its URL move.
+    func isRerouted(at now: Instant) -> Bool { isRerouting || now < reroutingQuarantineEnd }
 
     /// Whether the proof in a handover message shows the replication id of the handshake, and no clock step.
     func confirms(_ proof: Handover.Proof, at now: Instant) -> Bool {
@@ -318,13 +361,16 @@ struct NodeQuarantine {
         }
         let secondsLeft = timeLeft.count / 1_000_000_000 + 1
         let cause = cause(at: now)
-        return NodeFault(.quarantined, "is paused, \(secondsLeft) s left: \(cause.detail)", symptoms: [cause.symptom])
+        let length = longerPause.map { " (the client \($0.client) needs a longer pause than this one)" } ?? ""
+        return NodeFault(
+            .quarantined, "is paused, \(secondsLeft) s left\(length): \(cause.detail)", symptoms: [cause.symptom(adding: length)])
     }
 
     /// Why a server does not vote at `now`, given that it will by itself.
     private func cause(at now: Instant) -> PauseCause {
         if let loss = keyLoss.latest, keyLossPauseEnd == votesFrom { return loss.cause.pauseCause }
-        guard now < restartQuarantineEnd else { return .clockStep }
+        guard now < max(restartQuarantineEnd, longerQuarantineEnd) else { return .clockStep }
+        if now < reroutingQuarantineEnd { return .rerouting }
         if termWindow != nil { return isFirstTerm ? .firstTerm : .laterTerm }
         if now < possiblePromotionQuarantineEnd { return .newReplicationID }
         if server?.impossibleUptime != nil { return .unknownUptime }

@@ -7,6 +7,8 @@ enum PauseCause {
     case restart
     case unknownUptime
     case newReplicationID
+    /// A plain URL has moved to another server while the previous one was still running.
+    case rerouting
     case clockStep
     /// Nothing shows that a node that fails over was used before.
     case firstTerm
@@ -15,8 +17,9 @@ enum PauseCause {
     case flush
     case statisticsReset
 
-    var symptom: Symptom {
-        let state = "paused until earlier locks have expired"
+    /// - Parameter remark: what follows the fact that the server is paused.
+    func symptom(adding remark: String = "") -> Symptom {
+        let state = "paused until earlier locks have expired\(remark)"
         var symptom = Symptom(
             "\(event.one) and is \(state)", plural: "\(event.several) and are \(state)", remedy: .wait, setupAdvice: shortcut)
         symptom.prevention = prevention
@@ -29,6 +32,7 @@ enum PauseCause {
         case .restart: ("has restarted", "have restarted")
         case .unknownUptime: ("may have just started (its uptime is unknown)", "may have just started (their uptime is unknown)")
         case .newReplicationID: ("may have been a replica", "may have been replicas")
+        case .rerouting: ("now routes to another server", "now route to other servers")
         case .clockStep: ("had its clock set forward", "had their clocks set forward")
         case .firstTerm: ("is new or has lost its data,", "are new or have lost their data,")
         case .laterTerm: ("has failed over or restarted,", "have failed over or restarted,")
@@ -43,7 +47,7 @@ enum PauseCause {
         switch self {
         case .start: "for a development server (never in production), add ?throwaway=true to its URL"
         case .firstTerm: "if the node is new, `redlock doctor` says how to skip the wait"
-        case .restart, .unknownUptime, .newReplicationID, .clockStep, .laterTerm, .eviction, .flush, .statisticsReset: nil
+        case .restart, .unknownUptime, .newReplicationID, .rerouting, .clockStep, .laterTerm, .eviction, .flush, .statisticsReset: nil
         }
     }
 
@@ -53,7 +57,7 @@ enum PauseCause {
         case .eviction: "stop the evictions, or move the locks to a server with maxmemory-policy noeviction"
         case .flush: "don't run FLUSHALL, FLUSHDB or SWAPDB on the locks' database"
         case .statisticsReset: "avoid CONFIG RESETSTAT on servers that store locks"
-        case .start, .restart, .unknownUptime, .newReplicationID, .clockStep, .firstTerm, .laterTerm: nil
+        case .start, .restart, .unknownUptime, .newReplicationID, .rerouting, .clockStep, .firstTerm, .laterTerm: nil
         }
     }
 
@@ -63,6 +67,9 @@ enum PauseCause {
         case .start, .restart: "it was started a short time ago and may have forgotten locks that are still held"
         case .unknownUptime: "its uptime is unknown, so it may have just started and forgotten locks that are still held"
         case .newReplicationID: "its replication id has changed, so it may have been a replica and lost locks that are still held"
+        case .rerouting:
+            "it now routes to another server, which may lack locks that are still held; "
+                + "if its address follows the primary, add ?failover=20s to its URL, \(SharedSettings.inAllClients)"
         case .clockStep: "its clock was set forward, so it may have ended locks that are still held"
         case .firstTerm: "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
         case .laterTerm: "it has failed over or restarted, and may lack locks that are still held"

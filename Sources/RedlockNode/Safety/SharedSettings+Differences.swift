@@ -29,6 +29,12 @@ extension SharedSettings {
         nodes != others.nodes && databases.isDisjoint(with: others.databases)
     }
 
+    /// Whether two clients of the same locks can have quorums without a common node, whichever nodes they list (C26). Lists that
+    /// differ by one node are a step of adding or removing a node.
+    package func hasIncompatibleNodeCount(with others: SharedSettings) -> Bool {
+        abs(Int128(nodeCount) - Int128(others.nodeCount)) >= 2
+    }
+
     /// How these settings differ from `others`. The prefix is not compared: clients with different prefixes share no
     /// locks.
     ///
@@ -49,6 +55,10 @@ extension SharedSettings {
             found.append(Difference("it knows \(nodeCount) \(nodeCount == 1 ? "node" : "nodes"), not \(others.nodeCount)\(hint)"))
         } else if nodes != others.nodes {
             found += urlDifferences(from: others, onSameServers: onSameServers)
+        }
+        if let voterKeys, let otherKeys = others.voterKeys, voterKeys != otherKeys {
+            let text = voterKeys == .prefixed ? "it has the keyPrefix {redlock}, not none" : "it has no keyPrefix, not {redlock}"
+            found.append(Difference("\(text), and with voters those are different keys"))
         }
         if quarantines != others.quarantines {
             found.append(Difference("it \(quarantines ? "ignores" : "counts") the votes of restarted nodes"))

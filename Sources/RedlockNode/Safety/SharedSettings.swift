@@ -27,8 +27,22 @@ package struct SharedSettings: Hashable, Sendable {
     let databases: Set<Int>
     /// The sorted `failover` values of the nodes that fail over, in milliseconds. Nil for an older client.
     let failovers: [Int]?
+    /// Tells apart the two kinds of clients with voters that have the same `prefix`, but not the same keys. Nil for any other
+    /// client, and for an older one.
+    package private(set) var voterKeys: VoterKeys?
 
-    package init(maxTTL: Nanoseconds, drift: DriftBound, nodes: [NodeEndpoint], prefix: String, quarantines: Bool) {
+    /// What follows a voter's tag in the keys of a client that announces the default prefix of a Cluster.
+    package enum VoterKeys: String, Sendable {
+        /// The lock's name, because the client has no key prefix.
+        case unprefixed = "keys-unprefixed"
+        /// The default prefix, which the client has set itself.
+        case prefixed = "keys-prefixed"
+    }
+
+    package init(
+        maxTTL: Nanoseconds, drift: DriftBound, nodes: [NodeEndpoint], prefix: String, quarantines: Bool, voterKeys: VoterKeys? = nil
+    ) {
+        self.voterKeys = voterKeys
         self.maxTTL = maxTTL.wholeMilliseconds
         self.drift = drift.partsPerMillion
         nodeCount = nodes.count
@@ -44,7 +58,7 @@ package struct SharedSettings: Hashable, Sendable {
         failovers = nodes.compactMap(\.failover).map { Int(($0.delay ?? .zero).wholeMilliseconds) }.sorted()
     }
 
-    /// The fields that every version announces. Two clients in which they are equal have the same settings.
+    /// The fields that every version announces. Two clients in which they are equal differ at most in `voterKeys`.
     package var fingerprint: String {
         "ttl\(maxTTL);drift\(drift);nodes\(nodeCount)-\(nodes);prefix\(prefix);quarantine\(quarantines ? 1 : 0)"
     }
@@ -57,8 +71,12 @@ package struct SharedSettings: Hashable, Sendable {
         func list(_ numbers: [Int]) -> String { numbers.map { "\($0)" }.joined(separator: "+") }
         guard let failovers else { return "\(own);\(fingerprint)" }
         let kind = failovers.isEmpty ? "plain" : "failover\(list(failovers))"
-        return "\(own);db\(list(databases.sorted()))-\(kind);\(fingerprint)"
+        let keys = voterKeys.map { ";\($0.rawValue)" } ?? ""
+        return "\(own)\(keys);db\(list(databases.sorted()))-\(kind);\(fingerprint)"
     }
+
+    /// A connection's name without the settings.
+    static func ownName(in name: String) -> String { parse(name[...], database: 0)?.own ?? name }
 
     /// Splits a connection's name into the client's own name and its settings; nil if the name has no settings.
     ///
@@ -69,8 +87,11 @@ package struct SharedSettings: Hashable, Sendable {
         var own = parts.dropLast(fieldCount)
         let urlParts = own.count > 1 ? own.last.flatMap(parseURLParts) : nil
         if urlParts != nil { own.removeLast() }
-        let settings = SharedSettings(
+        let voterKeys = urlParts != nil && own.count > 1 ? own.last.flatMap { VoterKeys(rawValue: String($0)) } : nil
+        if voterKeys != nil { own.removeLast() }
+        var settings = SharedSettings(
             fields: Array(parts.suffix(fieldCount)), databases: urlParts?.databases ?? [database], failovers: urlParts?.failovers)
+        settings?.voterKeys = voterKeys
         return settings.map { (own: own.joined(separator: ";"), settings: $0) }
     }
 

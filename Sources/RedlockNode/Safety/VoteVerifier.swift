@@ -91,7 +91,10 @@ struct VoteVerifier {
     /// parsing.
     private var lastRoleReply: [UInt8]?
 
-    /// `TermTracker.isPauseDoubtful(at:)` of a node that fails over.
+    /// Whether any role check has shown `ServerInfo.mayHaveReplicas`.
+    private(set) var mayHaveReplicas = false
+
+    /// `TermTracker.isPauseDoubtful(at:)` of a node that fails over, or `NodeQuarantine.isRerouted(at:)` of a plain one.
     var isPauseDoubtful = false
     /// Set before each verification is finished.
     var keyEvidence = KeyEvidence.complete
@@ -238,7 +241,9 @@ struct VoteVerifier {
         let isKnownReply = lastRoleReply.map { reply.isText(head, $0) } ?? false
         if !isKnownReply {
             let text = reply.text(head)
-            try Self.requireUninterruptedPrimary(ServerInfo(text), replicationID: replicationID())
+            let info = ServerInfo(text)
+            try Self.requireUninterruptedPrimary(info, replicationID: replicationID())
+            mayHaveReplicas = mayHaveReplicas || info.mayHaveReplicas
             lastRoleReply = Array(text.utf8)
         }
         primaryUntil = sentAt

@@ -43,6 +43,8 @@ package struct ServerIdentity: Hashable, Sendable {
     package var evictedKeys: Int64?
     /// How many replicas are connected to the server; nil if it does not say.
     package var replicas: Int?
+    /// See `ServerInfo.mayHaveReplicas`.
+    package var mayHaveReplicas = false
     /// Whether the server keeps an append-only file, and so may remember its locks after a restart; nil if it does not say.
     package var keepsAppendOnlyFile: Bool?
     /// How many client connections the server had at the handshake.
@@ -141,6 +143,7 @@ extension ServerIdentity {
         maxmemory = info.count("maxmemory")
         evictedKeys = info.evictedKeys
         replicas = info.count("connected_slaves").map { Int(clamping: $0) }
+        mayHaveReplicas = info.mayHaveReplicas
         keepsAppendOnlyFile = info["aof_enabled"].flatMap { ["0": false, "1": true][$0] }
         connectedClients = info["connected_clients"].flatMap { Int($0) } ?? 0
         clock = info["server_time_usec"].flatMap { Int64($0) }.map { Nanoseconds(1_000) * $0 - (now - Instant(nanoseconds: 0)) }

@@ -45,6 +45,12 @@ package struct ServerInfo: Sendable {
         return true
     }
 
+    /// Whether the server has, has had or hides replicas, or has been one itself, so that another server may take over its address.
+    var mayHaveReplicas: Bool {
+        let traces = ["repl_backlog_active", "sync_full", "sync_partial_ok"]
+        return count("connected_slaves") != 0 || hasSecondReplicationOffset || traces.contains { count($0) ?? 0 > 0 }
+    }
+
     /// Whether a promotion may explain a new replication id. Only a server that denies an earlier replication history
     /// rules that out.
     var hasSecondReplicationOffset: Bool { continuesReplicationHistory != false }

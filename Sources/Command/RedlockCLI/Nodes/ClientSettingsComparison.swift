@@ -1,3 +1,4 @@
+import RedlockCore
 import RedlockNode
 
 /// Compares the `SharedSettings` of connected clients, and finds those that deviate from the majority. Pure.
@@ -26,6 +27,8 @@ struct ClientSettingsComparison: Sendable {
     let namesWithSeveralPrefixes: [String]
     /// For each key prefix, identified by its hash, the settings that most of its connected clients use.
     let majority: [String: SharedSettings]
+    /// What clients with the command's settings do about the others: a sentence for a refusal, and one for a longer pause.
+    let consequences: [String]
     /// The hashes of the node lists that are known to mean the command's own servers.
     private let aliases: Set<String>
     private let inOneCluster: Bool
@@ -39,6 +42,7 @@ struct ClientSettingsComparison: Sendable {
         hosts = Set(clients.map(\.host)).count
         inOneCluster = deployment.endpoints.isOneCluster
         aliases = deployment.endpoints.canRecognizeAliases ? Self.nodeLists(onEachOf: lists).union([own.nodes]) : []
+        consequences = Self.consequences(of: clients, for: own)
         // Unrelated invocations of this command share a client name, so they may use different prefixes.
         let services = clients.filter { !["redlock-run", "redlock-bench"].contains($0.name) }
         let byName = Dictionary(grouping: services, by: \.name)
@@ -65,6 +69,26 @@ struct ClientSettingsComparison: Sendable {
         return settings.differences(from: others, inOneCluster: inOneCluster, onSameServers: onSameServers)
     }
 
+    private static func consequences(of clients: Set<ConnectedClient>, for own: SharedSettings) -> [String] {
+        let peers = clients.filter { $0.settings.prefix == own.prefix && !$0.settings.isInOtherDatabase(than: own) }
+            .sorted { $0.description < $1.description }
+        var sentences: [String] = []
+        if let peer = peers.first(where: { $0.settings.hasIncompatibleNodeCount(with: own) }) {
+            let count = peer.settings.nodeCount
+            sentences.append(
+                "while \(peer) is running with \(count) \(count == 1 ? "node" : "nodes"), a new client with \(own.nodeCount) acquires no "
+                    + "locks; correct the nodes or ?voters= of the one that is wrong, \(SharedSettings.inAllClients)")
+        }
+        let pauses = peers.compactMap { peer in peer.settings.pauseBasis(exceeding: own).map { (peer: peer, length: $0.pause) } }
+        if own.quarantines, let longest = pauses.max(by: { $0.length < $1.length }) {
+            sentences.append(
+                "clients that have seen \(longest.peer) keep its pauses of about \(longest.length.wholeMilliseconds / 1_000) s, "
+                    + "which are longer than those of this command; make maxTTL, driftFactor and failover equal, "
+                    + SharedSettings.inAllClients)
+        }
+        return sentences
+    }
+
     /// The hashes of the node lists whose clients are connected to each of the nodes, and know no further one.
     private static func nodeLists(onEachOf lists: [Set<ConnectedClient>]) -> Set<String> {
         let hashes = lists.map { clients in Set(clients.filter { $0.settings.nodeCount == lists.count }.map(\.settings.nodes)) }
@@ -75,6 +99,8 @@ struct ClientSettingsComparison: Sendable {
         let groups = Dictionary(grouping: settings, by: \.fingerprint)
         // Ties are broken by the fingerprint, to keep the result deterministic.
         let largest = groups.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }?.value ?? []
-        return largest.first { !$0.isOfOlderClient } ?? largest.first
+        let keys: SharedSettings.VoterKeys =
+            largest.count { $0.voterKeys == .prefixed } > largest.count { $0.voterKeys == .unprefixed } ? .prefixed : .unprefixed
+        return largest.first { $0.voterKeys == keys } ?? largest.first { !$0.isOfOlderClient } ?? largest.first
     }
 }

@@ -66,6 +66,12 @@ extension RedlockConfiguration {
         return own.isEmpty ? Self.defaultClusterPrefix : own
     }
 
+    /// What the `comparablePrefix` conceals: with voters, no prefix and the default prefix of a Cluster give different keys.
+    func voterKeys(on endpoints: [NodeEndpoint]) -> SharedSettings.VoterKeys? {
+        guard let tag = endpoints.first?.voter?.firstTag, comparablePrefix(on: endpoints) == Self.defaultClusterPrefix else { return nil }
+        return keyPrefix == tag ? .unprefixed : .prefixed
+    }
+
     /// Makes sure that the key prefix has a hash tag if a node is a Cluster, because a script can use only keys of one slot.
     private mutating func requireHashTag(for endpoints: [NodeEndpoint]) throws(RedlockError) {
         guard endpoints.contains(where: \.isCluster), ClusterSlots.hashTag(in: keyPrefix.utf8) == nil else { return }

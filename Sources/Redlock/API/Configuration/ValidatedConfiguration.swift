@@ -160,6 +160,6 @@ extension RedlockConfiguration {
     package func sharedSettings(of nodes: [NodeEndpoint]) -> SharedSettings {
         SharedSettings(
             maxTTL: Nanoseconds(maxTTL), drift: drift, nodes: nodes, prefix: comparablePrefix(on: nodes),
-            quarantines: quarantinesRestartedNodes && !nodes.contains(where: \.isThrowaway))
+            quarantines: quarantinesRestartedNodes && !nodes.contains(where: \.isThrowaway), voterKeys: voterKeys(on: nodes))
     }
 }

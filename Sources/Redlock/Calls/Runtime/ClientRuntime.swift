@@ -37,9 +37,11 @@ final class ClientRuntime: Sendable {
         let needsOwnThreads = eventLoops == nil && environment.makeEventLoop == nil
         threads = needsOwnThreads ? (0..<configuration.lanes).map { _ in CoordinatorThread() } : []
         var coordinators: [QuorumCoordinator] = []
+        let client = Lane.Client()
         for index in 0..<configuration.lanes {
             let eventLoop = environment.makeEventLoop?() ?? eventLoops?.next() ?? threads[index].eventLoop
-            coordinators.append(try QuorumCoordinator(validated, on: eventLoop, in: environment, logger: logQueue))
+            let lane = Lane(index: index, client: client)
+            coordinators.append(try QuorumCoordinator(validated, on: eventLoop, in: environment, logger: logQueue, lane: lane))
         }
         hasMetrics = recordMetrics != nil
         self.configuration = validated
@@ -75,6 +77,9 @@ final class ClientRuntime: Sendable {
         }
         return nil
     }
+
+    /// Whether the nodes are worth reading. A conflicting client causes an outage, but stops only acquisitions.
+    var mayRead: Bool { outage == nil || coordinators[0].lane.client.refusingLanes.load(ordering: .relaxed) > 0 }
 
     /// Whether at least one coordinator has completed its shutdown.
     var isClosed: Bool { coordinators.contains(where: \.mailbox.isClosed) }

@@ -18,7 +18,7 @@ struct StatusReader {
         var statuses = [Redlock.LockStatus?](repeating: nil, count: keys.count)
         var fault: NodeFault?
         while true {
-            if runtime.outage == nil, !Task.isCancelled {
+            if runtime.mayRead, !Task.isCancelled {
                 let open = keys.indices.filter { statuses[$0] == nil }
                 let reading = await read(open.map { keys[$0] }, using: poll)
                 for (index, value) in zip(open, reading.values) { statuses[index] = Redlock.LockStatus(value) }

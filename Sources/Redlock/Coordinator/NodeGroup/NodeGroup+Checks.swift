@@ -13,7 +13,7 @@ extension NodeGroup {
             // The handshake reports the node's clock too, but on a busy machine its reply is read late.
             node.verify()
             if node.refusesWrites { node.probe(knownLocks) }
-            compareClients(at: node)
+            peers.nodeDidConnect(node, at: now)
         }
         health.recordAnswer(from: id)
         let votingNodes = health.nodes(where: \.canVote, at: now).count
@@ -23,6 +23,7 @@ extension NodeGroup {
 
     /// Checks that the nodes answer and would grant a lock, and watches their clocks and keys, also while there are no leases.
     func sendHeartbeats() {
+        peers.heartbeat(at: coordinator.environment.now())
         for monitor in witnessMonitors { monitor.check(at: coordinator.environment.now()) }
         for node in nodes {
             node.checkEvictionPolicy()
@@ -98,23 +99,5 @@ extension NodeGroup {
             if let refusal = Preflight.refusal(of: server, beside: otherServer, named: other.endpoint.description) { return refusal }
         }
         return nil
-    }
-
-    // MARK: Other clients
-
-    /// Roughly the most clients of one node that run `CLIENT LIST` to compare their settings with the other
-    /// clients', however many connect at the same time.
-    private static let comparingClientsLimit = 100
-
-    /// Takes a census on the first node that connects, to compare the settings of its other clients with ours.
-    ///
-    /// The answer costs the server a few microseconds for each client. If a thousand clients start together, only some of them ask.
-    private mutating func compareClients(at node: NodeClient) {
-        guard comparesClients, !node.isUnfit, let others = node.identity?.connectedClients else { return }
-        comparesClients = false
-        guard others <= Self.comparingClientsLimit || handovers.id % UInt64(others) < Self.comparingClientsLimit else { return }
-        let prefix = configuration.settings.comparablePrefix(on: configuration.endpoints)
-        census = ClientCensus(over: node.link, prefix: prefix, timeout: configuration.client.connectTimeout)
-        census?.whenOver { [log] clients in log.warnOfDifferentSettings(among: clients ?? [], at: node.id) }
     }
 }

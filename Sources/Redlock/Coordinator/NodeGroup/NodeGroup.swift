@@ -44,9 +44,7 @@ struct NodeGroup {
     var connectionGate = ConnectionGate()
     /// How often the nodes' clocks are read while a lease is held.
     private(set) var clockReadings = Throttle(interval: .seconds(1))
-    /// Whether the settings of the nodes' other clients still have to be compared with ours. Only the first coordinator does that, once.
-    var comparesClients: Bool
-    var census: ClientCensus?
+    let peers: PeerWatch
     var knownLocks: KnownLocks
     /// How often denied requests lead to a check of the user's permissions.
     var rightsChecks = Throttle(interval: .milliseconds(250))
@@ -62,9 +60,9 @@ struct NodeGroup {
         self.coordinator = coordinator
         nodes = coordinator.nodes
         configuration = coordinator.configuration
-        health = NodeHealth(of: nodes, configuration, lateness: coordinator.lateness)
+        peers = PeerWatch(of: coordinator)
+        health = NodeHealth(of: nodes, configuration, lateness: coordinator.lateness, peers: peers)
         log = NodeLog(of: nodes, configuration, to: coordinator.logger, isFirst: isFirst)
-        comparesClients = isFirst
         witnessMonitors = isFirst ? nodes.compactMap { WitnessMonitor(of: $0, to: coordinator.logger) } : []
         let settings = configuration.settings
         voters = configuration.endpoints.compactMap(\.voter)
@@ -81,6 +79,7 @@ struct NodeGroup {
     /// Stops waiting for connections and reporting the nodes' health, because the client is shutting down.
     mutating func beginShutdown() {
         connectionGate.end()
+        peers.stopHoldingAttempts()
         log.stopReporting()
         publishesOutage = false
     }
@@ -89,7 +88,7 @@ struct NodeGroup {
         while let poll = polls.popFirst() { poll.arrivals.finish() }
         for node in nodes { node.link.close() }
         handovers.close()
-        census?.end()
+        peers.close()
     }
 
     /// The nodes that are connected.
@@ -135,6 +134,7 @@ struct NodeGroup {
     /// Does what is due for the nodes' health when the coordinator's timer fires.
     mutating func checkHealth(at now: Instant) {
         connectionGate.check(at: now)
+        if let end = peers.holdsAttemptsUntil, now >= end { peers.stopHoldingAttempts() }
         health.detectSilence(at: now)
         reviewHealth(at: now)
         guard now >= log.dueAt else { return }
@@ -217,11 +217,11 @@ struct NodeGroup {
     }
 
     /// Writes the batch to the sockets if it is full, and returns whether there is room for a new attempt. There is none
-    /// while the client connects, and while the nodes are overloaded.
+    /// while the client connects or awaits a census, and while the nodes are overloaded.
     ///
     /// Silent nodes are an outage and not an overload, so attempts then begin, and report it.
     mutating func flushToMakeRoom(at now: Instant) -> Bool {
-        guard connectionGate.isOpen else { return false }
+        guard connectionGate.isOpen, peers.holdsAttemptsUntil == nil else { return false }
         flushAndUpdateAvailabilityIfStale(at: now)
         return !isOverloaded
     }
@@ -254,6 +254,7 @@ struct NodeGroup {
     /// Inlined, because a call would copy the whole group in each tick.
     @inline(__always) var checkAt: Instant {
         var next = min(handovers.checkAt, health.silenceDueAt, health.nextQuarantineEnd, log.dueAt)
+        if let end = peers.holdsAttemptsUntil { next = min(next, end) }
         if !connectionGate.isOpen, let deadline = connectionGate.deadline { next = min(next, deadline) }
         for link in health.links { next = min(next, link.checkAt ?? .distantFuture) }
         return next

@@ -3,7 +3,8 @@ import RedlockNode
 
 /// The one account of which nodes can vote: each node's `NodeStatus`, and the outage that follows from them.
 ///
-/// `NodeHealth` sends nothing. All facts come from the node clients, except silence (Protocol.md#silent-nodes).
+/// `NodeHealth` sends nothing. All facts come from the node clients, except silence (Protocol.md#silent-nodes) and other
+/// clients.
 struct NodeHealth {
     /// How long a late timer waits for replies that may have arrived unread, before it judges a node silent.
     private static let timeToReadReplies = Nanoseconds.milliseconds(10)
@@ -14,6 +15,7 @@ struct NodeHealth {
     let links: [NodeLink]
     let configuration: ValidatedConfiguration
     let lateness: LatenessMonitor
+    let peers: PeerWatch
 
     /// The nodes that have left a request unanswered for half of the shortest recent attempt timeout.
     private var lagging = NodeSet.empty
@@ -28,7 +30,8 @@ struct NodeHealth {
     /// When the next node's quarantine ends, so that a `review` is due.
     private(set) var nextQuarantineEnd = Instant.distantFuture
 
-    init(of nodes: [NodeClient], _ configuration: ValidatedConfiguration, lateness: LatenessMonitor) {
+    init(of nodes: [NodeClient], _ configuration: ValidatedConfiguration, lateness: LatenessMonitor, peers: PeerWatch) {
+        self.peers = peers
         self.nodes = nodes
         links = nodes.map(\.link)
         self.configuration = configuration
@@ -38,7 +41,9 @@ struct NodeHealth {
     // MARK: One node
 
     func status(of node: NodeClient, at now: Instant) -> NodeStatus {
-        NodeStatus(service: service(of: node), quarantineEnd: node.quarantineEnd(at: now), answersWithErrors: !node.givesVotes)
+        NodeStatus(
+            service: service(of: node), quarantineEnd: node.quarantineEnd(at: now), answersWithErrors: !node.givesVotes,
+            hasConflict: peers.isRefusing)
     }
 
     private func service(of node: NodeClient) -> NodeStatus.Service {
@@ -51,13 +56,14 @@ struct NodeHealth {
     /// Why a node cannot vote or accepts no more requests; nil if it is healthy.
     func fault(of node: NodeClient) -> NodeFault? { servingFault(of: node) ?? node.firstConnectionFault ?? node.fault }
 
-    /// Why a node that is connected and fit does not serve; nil for every other node.
+    /// Why a node that is connected and fit does not serve this client; nil for every other node.
     private func servingFault(of node: NodeClient) -> NodeFault? {
         switch service(of: node) {
         case .silent:
             NodeFault(.stalled, "is connected and does not answer: it is frozen, overloaded or cut off; check it with `redlock status`")
         case .refusesWrites: node.servingFault
-        case .down, .unfit, .serving: nil
+        case .serving: peers.fault
+        case .down, .unfit: nil
         }
     }
 
@@ -100,6 +106,7 @@ struct NodeHealth {
 
     /// How long it will probably be until `needed` nodes can vote, if only quarantines and pauses stand in the way; otherwise nil.
     func pauseLeft(until needed: Int, at now: Instant) -> Nanoseconds? {
+        guard !peers.isRefusing else { return nil }
         let delays = nodes(where: \.serves, at: now).compactMap { $0.votingDelay(at: now) }
         return delays.sorted().dropFirst(needed - 1).first.flatMap { $0 > .zero ? $0 : nil }
     }

@@ -135,16 +135,6 @@ struct NodeLog {
             reason: "\(primary) may lack locks, so it is paused for \(pause.rounded)")
     }
 
-    /// Logs a warning if other clients of a node have different settings, because two such clients can hold the same lock.
-    /// Other hosts are usually aliases, and get only a notice.
-    func warnOfDifferentSettings(among clients: Set<ConnectedClient>, at id: NodeID) {
-        guard let mismatch = SettingsMismatch(among: clients, from: configuration.sharedSettings, nodes: configuration.endpoints) else {
-            return
-        }
-        logger.log(
-            mismatch.kind == .hosts ? .notice : .warning, "\(mismatch.summary)", node: nodes[id.index].endpoint, reason: mismatch.reason)
-    }
-
     /// Logs that a node has begun to pause because of an eviction or a flush.
     func warnOfKeyLoss(on id: NodeID, _ pause: KeyLossPause) {
         let time = pause.timeLeft.map { "paused for \($0.rounded)" } ?? "paused"

@@ -22,12 +22,14 @@ struct NodeStatus: Hashable {
     var quarantineEnd: Instant?
     /// Whether the node's latest reply to a lock request was an error. That may concern only one lock, as with an ACL.
     var answersWithErrors = false
+    /// Whether this client acquires no locks, because another one has a conflicting node list (C26). It may still read.
+    var hasConflict = false
 
     /// Whether the node would vote if it were not quarantined.
     var serves: Bool { service == .serving }
 
     /// Whether the node counts towards a quorum. Too few such nodes are an outage.
-    var canVote: Bool { serves && quarantineEnd == nil }
+    var canVote: Bool { serves && quarantineEnd == nil && !hasConflict }
 
     /// Whether the node answers reads, even in a quarantine. A server that refuses writes still has its keys.
     var answers: Bool { service == .serving || service == .refusesWrites }
@@ -37,7 +39,7 @@ struct NodeStatus: Hashable {
 
     /// Whether a vote from the node would count. A silent or failing node is still asked, because its answer is how it
     /// shows that it is back.
-    var isWorthAsking: Bool { service != .down && service != .unfit && quarantineEnd == nil }
+    var isWorthAsking: Bool { service != .down && service != .unfit && quarantineEnd == nil && !hasConflict }
 
     /// Whether the node is working through lock requests, so that an attempt for which it has room can expect a vote.
     var isAnsweringWithVotes: Bool { isReadable && !answersWithErrors }

@@ -16,6 +16,8 @@ final class StandingConnection: NodeLinkOwner {
         link = NodeLink(access.forSecondLink(), handshake: .bare)
         self.runID = runID
         pingedAt = access.environment.now()
+        // Only the node client announces the settings, so that it can stop doing so (C26).
+        link.rename(to: "\(SharedSettings.ownName(in: access.options.clientName));standing")
         link.attach(to: self)
         link.start()
     }

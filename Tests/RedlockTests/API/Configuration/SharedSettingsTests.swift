@@ -1,3 +1,4 @@
+import Redlock
 import RedlockCore
 import RedlockNode
 import TestSupport
@@ -22,17 +23,18 @@ import Testing
         let settings = try settings(prefix: "locks:")
         let name = settings.name(behind: "billing;2")
         #expect(name.hasPrefix("billing;2;db0-plain;ttl60000;drift10000;nodes3-") && name.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F })
-        let clients = ConnectedClient.all(
-            in: list((name, "10.0.0.7:5123"), (name, "10.0.0.7:5124"), (name, "[::1]:9"), ("redis-cli", "10.0.0.1:1"), ("", "10.0.0.1:2")))
+        let clients = ClientList(
+            list((name, "10.0.0.7:5123"), (name, "10.0.0.7:5124"), (name, "[::1]:9"), ("redis-cli", "10.0.0.1:1"), ("", "10.0.0.1:2"))
+        ).clients
         #expect(Set(clients.map(\.description)) == ["billing;2@10.0.0.7", "billing;2@[::1]"])
         #expect(clients.allSatisfy { $0.settings == settings })
     }
 
     @Test func `names that only look like ours are no clients`() {
         for name in ["a;b;c;d;e;f", "a;ttl;drift;nodes3;prefix;quarantine", "x;ttl1;drift1;nodes1-a;prefixa;quarantine2", ";;;;;;;;"] {
-            #expect(ConnectedClient.all(in: list((name, "a:1"))).isEmpty)
+            #expect(ClientList(list((name, "a:1"))).clients.isEmpty)
         }
-        #expect(ConnectedClient.all(in: "").isEmpty && ConnectedClient.all(in: "\n = \n name= addr=").isEmpty)
+        #expect(ClientList("").clients.isEmpty && ClientList("\n = \n name= addr=").clients.isEmpty)
     }
 
     @Test func `the same nodes in another order, or with a password, are the same`() throws {
@@ -44,7 +46,7 @@ import Testing
     /// What a client of the `own` nodes makes of a connection with this name.
     private func mismatch(_ own: [String], _ name: String, database: Int = 0) throws -> SettingsMismatch? {
         let lines = [database, 0].map { "addr=h:1 name=\(name) db=\($0)\n" }
-        let clients = ConnectedClient.all(in: lines.joined())
+        let clients = ClientList(lines.joined()).clients
         #expect(clients.map(\.name) == ["c"])
         return try SettingsMismatch(among: clients, from: settings(own), nodes: own.map { try NodeEndpoint($0) })
     }
@@ -75,6 +77,25 @@ import Testing
         #expect(try mismatch(["redis://a/1?failover=5s"], name("redis://a/1?failover=5s"), database: 1) == nil)
         #expect(try mismatch(["redis://a"], name("redis://a/1"), database: 1)?.kind == .database)
         #expect(try mismatch(["redis://a"], name("redis://a?failover=5s"))?.kind == .unexplained)
+    }
+
+    @Test func `with voters, no prefix differs from the default prefix of a Cluster`() throws {
+        let url = "redis+cluster://a,b,c?voters=3"
+        func settings(prefix: String) throws -> SharedSettings {
+            var configuration = RedlockConfiguration(nodes: [url])
+            configuration.keyPrefix = prefix
+            var endpoints = [try NodeEndpoint(url)]
+            try configuration.applyFailover(to: &endpoints)
+            return configuration.sharedSettings(of: endpoints)
+        }
+        let own = try settings(prefix: "")
+        func mismatch(_ name: String) -> SettingsMismatch? {
+            SettingsMismatch(among: ClientList("addr=h:1 name=\(name)").clients, from: own, nodes: [])
+        }
+        let found = try mismatch(settings(prefix: "{redlock}").name(behind: "c"))
+        #expect(found?.kind == .conflict && found?.reason.hasPrefix("c@h: it has the keyPrefix {redlock}, not none") == true)
+        #expect(mismatch(own.name(behind: "c")) == nil)
+        #expect(mismatch("c;db0-failover0+0+0;\(own.fingerprint)") == nil, "an older client does not say")
     }
 
     @Test func `each setting that differs is named`() throws {

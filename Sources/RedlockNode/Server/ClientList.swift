@@ -1,0 +1,72 @@
+import RedlockCore
+
+/// The distinct clients of this library in a reply to `CLIENT LIST`. Other programs, such as redis-cli, are left out. A pure value.
+package struct ClientList: Sendable {
+    /// A running client sends a heartbeat every 2 s, and the server rounds the idle time to whole seconds.
+    private static let longestUsualIdleTime = Nanoseconds.seconds(3)
+
+    package private(set) var clients: Set<ConnectedClient> = []
+    /// The clients that may be locking in the node's database. A connection that has been idle for longer than its client's pause
+    /// has no lock left, and may belong to a machine that is long gone. A subscription never asks for a lock.
+    package private(set) var active: Set<ConnectedClient> = []
+    /// How many connections of any program the server has, which is what the next list costs.
+    package private(set) var connectionCount = 0
+
+    /// A busy node lists thousands of connections, and this runs on the event loop. So the reply is searched as bytes,
+    /// and connections that differ only in their port are parsed once.
+    ///
+    /// - Parameter database: the database in which the node has its locks.
+    package init(_ list: String, database: Int = 0) {
+        var found: [[ArraySlice<UInt8>]: (database: Int, idleSeconds: Int?)] = [:]
+        for line in Array(list.utf8).split(whereSeparator: { $0 == UInt8(ascii: "\n") }) {
+            connectionCount += 1
+            guard let name = Self.field("name=", in: line), !name.isEmpty, let address = Self.field("addr=", in: line) else { continue }
+            let hostEnd = address.lastIndex(of: UInt8(ascii: ":")) ?? address.endIndex
+            let client = [name, address[..<hostEnd]]
+            let selected = Self.number("db=", in: line)
+            var entry = found[client] ?? (database: 0, idleSeconds: nil)
+            // A client's connections that use no keys may stay in database 0.
+            entry.database = max(entry.database, selected)
+            if selected == database, Self.field("flags=", in: line)?.contains(UInt8(ascii: "P")) != true {
+                entry.idleSeconds = min(entry.idleSeconds ?? .max, Self.number("idle=", in: line))
+            }
+            found[client] = entry
+        }
+        for (key, entry) in found {
+            guard let client = ConnectedClient(name: key[0], host: key[1], database: entry.database) else { continue }
+            clients.insert(client)
+            guard let idleSeconds = entry.idleSeconds, client.settings.databases.contains(database) else { continue }
+            guard let pause = client.settings.pauseBasis?.pause else { continue }
+            if .seconds(Int64(idleSeconds)) <= max(pause + .seconds(1), Self.longestUsualIdleTime) { active.insert(client) }
+        }
+    }
+
+    /// Adds the clients of another server of the same node.
+    mutating func formUnion(_ other: ClientList) {
+        clients.formUnion(other.clients)
+        active.formUnion(other.active)
+        connectionCount = max(connectionCount, other.connectionCount)
+    }
+
+    /// The active clients that mean the same locks as a client with the `own` settings, in a stable order.
+    package func peers(of own: SharedSettings) -> [ConnectedClient] {
+        active.filter { $0.settings.prefix == own.prefix }.sorted {
+            ($0.description, $0.settings.fingerprint) < ($1.description, $1.settings.fingerprint)
+        }
+    }
+
+    private static func number(_ prefix: StaticString, in line: ArraySlice<UInt8>) -> Int {
+        field(prefix, in: line).flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? 0
+    }
+
+    /// The value of the first field in a line of `CLIENT LIST` that begins with `prefix`.
+    private static func field(_ prefix: StaticString, in line: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
+        var rest = line
+        while !rest.isEmpty {
+            let field = rest.prefix { $0 != UInt8(ascii: " ") }
+            if prefix.withUTF8Buffer({ field.starts(with: $0) }) { return field.dropFirst(prefix.utf8CodeUnitCount) }
+            rest = rest.dropFirst(field.count + 1)
+        }
+        return nil
+    }
+}

@@ -1,0 +1,163 @@
+import RedlockCore
+import TestSupport
+import Testing
+
+@testable import RedlockNode
+
+/// What a client concludes from the other clients in `CLIENT LIST`: longer pauses (C25), and conflicting node lists (C26).
+@Suite(.takesTurns) struct OtherClientsTests {
+    private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
+
+    private func settings(
+        nodes: Int = 3, host: String = "n", suffix: String = "", maxTTL: Int64 = 60, drift: Int64 = 10_000, prefix: String = ""
+    ) throws -> SharedSettings {
+        SharedSettings(
+            maxTTL: .seconds(maxTTL), drift: DriftBound(partsPerMillion: drift),
+            nodes: try (0..<nodes).map { try NodeEndpoint("redis://\(host)\($0)\(suffix)") }, prefix: prefix, quarantines: true)
+    }
+
+    private func list(_ other: SharedSettings, _ fields: String = "idle=0 flags=N db=0") -> ClientList {
+        ClientList("id=1 addr=10.0.0.7:5 name=\(other.name(behind: "billing")) age=900 \(fields)\n")
+    }
+
+    // MARK: Node lists
+
+    private func standing(beside list: ClientList) throws -> ConflictTracker.Standing {
+        var tracker = ConflictTracker(own: try settings())
+        tracker.record(list, of: NodeID(0), at: at(0))
+        return tracker.standing
+    }
+
+    @Test(arguments: 1...5) func `node counts conflict if they differ by two or more`(nodes: Int) throws {
+        #expect(try standing(beside: list(settings(nodes: nodes, host: "alias"))) == ([1, 5].contains(nodes) ? .withdrawn : .clear))
+    }
+
+    @Test func `only a client that may be using the same locks is a conflict`() throws {
+        let one = try settings(nodes: 1)
+        #expect(try standing(beside: list(one, "idle=61 flags=N db=0")) == .withdrawn)
+        #expect(try standing(beside: list(one, "idle=62 flags=N db=0")) == .clear, "its locks have expired")
+        #expect(try standing(beside: list(settings(nodes: 1, maxTTL: 1), "idle=3 flags=N db=0")) == .withdrawn, "between two heartbeats")
+        #expect(try standing(beside: list(one, "idle=0 flags=P db=0")) == .clear, "a subscription")
+        #expect(try standing(beside: list(settings(nodes: 1, prefix: "other:"))) == .clear)
+        for database in [0, 1] {
+            #expect(try standing(beside: list(settings(nodes: 1, suffix: "/1"), "idle=0 flags=N db=\(database)")) == .clear)
+        }
+    }
+
+    @Test func `a client returns only after it has announced itself and looked again`() throws {
+        var tracker = ConflictTracker(own: try settings())
+        let conflict = try list(settings(nodes: 1))
+        func step(_ list: ClientList, on node: Int = 2) -> ConflictTracker.Standing {
+            tracker.record(list, of: NodeID(node), at: at(0))
+            tracker.advance()
+            return tracker.standing
+        }
+        #expect(step(conflict) == .withdrawn)
+        #expect(tracker.conflict?.client.description == "billing@10.0.0.7")
+        #expect(step(ClientList(""), on: 0) == .withdrawn, "another node does not know that client")
+        #expect(
+            [ClientList(""), conflict, ClientList(""), ClientList("")].map { step($0) } == [.returning, .withdrawn, .returning, .clear])
+        #expect(tracker.conflict == nil)
+        tracker.recordAcquisition()
+        #expect(step(conflict) == .clear)
+    }
+
+    @Test func `a client on a node that can no longer be asked is forgotten when its locks have expired`() throws {
+        var tracker = ConflictTracker(own: try settings())
+        tracker.record(try list(settings(nodes: 1)), of: NodeID(0), at: at(0))
+        for (second, expected) in [(60, .withdrawn), (61, .returning)] as [(Int64, ConflictTracker.Standing)] {
+            tracker.recordNoList(of: NodeID(0), at: at(second))
+            tracker.advance()
+            #expect(tracker.standing == expected)
+        }
+    }
+
+    @Test func `a name with impossible settings has no effect`() {
+        let huge = Int64.max
+        for fields in ["ttl\(huge);drift1;nodes1", "ttl1;drift\(huge);nodes1", "ttl1;drift1;nodes\(huge)", "ttl1;drift1;nodes0"] {
+            let list = ClientList("addr=h:1 name=x;\(fields)-a;prefixa;quarantine1 idle=0")
+            #expect(list.clients.count == 1 && list.active.isEmpty, "\(fields)")
+        }
+    }
+
+    @Test func `clients of a crowded server take turns, and ask less often`() {
+        #expect(CensusPacing(connections: 100).turn(prefix: "p:", lane: 0, of: 1) == nil)
+        let crowded = CensusPacing(connections: 1_000)
+        #expect(crowded.turn(prefix: "p:", lane: 1, of: 2) == ["SET", "p:redlock.probe:census1", "1", "NX", "PX", "200"])
+        #expect(crowded.routineInterval == .seconds(1_000) && crowded.validity == .seconds(10))
+    }
+
+    // MARK: Pauses
+
+    @Test func `a larger maxTTL, driftFactor or failover needs a longer pause`() throws {
+        let own = try settings(suffix: "?failover=5s")
+        func pause(_ other: SharedSettings) -> Nanoseconds? { other.pauseBasis(exceeding: own)?.pause }
+        #expect(pause(own) == nil)
+        #expect(try pause(settings(suffix: "?failover=1s", maxTTL: 30, drift: 0)) == nil)
+        #expect(try pause(settings(suffix: "?failover=5s", maxTTL: 100)) == .milliseconds(101_002))
+        #expect(try pause(settings(suffix: "?failover=5s", drift: 500_000)) == .milliseconds(90_002))
+        #expect(try #require(try pause(settings(suffix: "?failover=20s"))) > .seconds(85))
+    }
+
+    private static let longer = PauseBasis(longestLock: .seconds(60), drift: DriftBound())
+
+    private func server(_ run: String, uptime: Int64, at seconds: Int64) -> ServerIdentity {
+        ServerIdentity(runID: run, uptimeSeconds: uptime, version: "7", flavour: "redis", mode: "standalone", readAt: at(seconds))
+    }
+
+    private func quarantine(of server: ServerIdentity) -> NodeQuarantine {
+        var node = NodeQuarantine(
+            quarantine: .seconds(3), longestLock: .seconds(3), drift: DriftBound(), keyLoss: KeyLossDetector(scope: .flushesAndEvictions))
+        node.recordHandshake(with: server)
+        _ = node.lengthenPauses(toCover: Self.longer, of: "billing@h")
+        return node
+    }
+
+    @Test func `the longest quarantine applies to later restarts, and to one that has just happened`() {
+        var node = quarantine(of: server("a", uptime: 900, at: 0))
+        #expect(node.quarantineEnd(at: at(0)) == nil)
+        // The uptime is wrong, as after a clock step.
+        node.recordHandshake(with: server("b", uptime: 900, at: 10))
+        #expect(node.fault(at: at(69))?.symptoms.sentence.contains("has restarted and is paused") == true)
+        #expect(node.fault(at: at(69))?.symptoms.sentence.contains("billing@h") == true)
+        #expect(node.quarantineEnd(at: at(72)) == nil)
+        #expect(node.restartQuarantineEnd < at(14), "holders still extend their leases")
+
+        var young = quarantine(of: server("a", uptime: 20, at: 0))
+        #expect(young.quarantineEnd(at: at(40)) != nil && young.quarantineEnd(at: at(45)) == nil)
+        young.updateMark(.admitted)
+        #expect(young.quarantineEnd(at: at(0)) == nil)
+    }
+
+    @Test func `the longest quarantine applies to a clock step and to lost keys`() throws {
+        var stepped = quarantine(of: server("a", uptime: 900, at: 0))
+        for (time, now) in [(1_000, 0), (1_100, 1)] as [(Int64, Int64)] {
+            _ = stepped.readClock(.seconds(time), askedAt: at(now), answeredAt: at(now))
+        }
+        #expect(stepped.quarantineEnd(at: at(60)) != nil)
+
+        var evicting = server("a", uptime: 900, at: 0)
+        evicting.evictedKeys = 0
+        var node = quarantine(of: evicting)
+        let time = RESPValue.array([.bulk("1000"), .bulk("0")])
+        let reading = try #require(KeyLossReading(marker: .null, server: evicting, statistics: .bulk(""), time: time, at: at(0)))
+        _ = node.examine(reading, isHandshake: true)
+        node.keyLoss.checkCount(evictedKeys: 1, commands: 1, at: at(10))
+        #expect(node.quarantineEnd(at: at(69)) != nil && node.quarantineEnd(at: at(72)) == nil)
+    }
+
+    @Test func `a term's pause resumes if another client needs a longer one`() {
+        var timing = FailoverTiming(delay: .seconds(1), longestLock: .seconds(4), drift: DriftBound())
+        let term = Term(runID: "a", replicationID: "x", epoch: 1)
+        let marker = TermMarker(term: term, since: .seconds(1_000), lookedUp: .seconds(1_010), origin: .reset)
+        let reading = TermReading(marker: marker, serverTime: .seconds(1_010), askedAt: at(10), answeredAt: at(10))
+        var tracker = TermTracker(timing, reading: reading, lookupStartedAt: at(10))
+        #expect(tracker.window.votesFrom < at(10) && tracker.hasOutlastedPause)
+
+        timing.lengthen(toCover: PauseBasis(longestLock: .seconds(60), drift: DriftBound(), failoverDelay: .seconds(20)))
+        tracker.lengthenPause(to: timing, at: at(10))
+        #expect(tracker.window.votesFrom > at(85) && tracker.window.extensionsFrom > at(25))
+        #expect(!tracker.hasOutlastedPause && tracker.isPauseDoubtful(at: at(20)))
+        #expect(timing.lookupValidity == .seconds(1))
+    }
+}
