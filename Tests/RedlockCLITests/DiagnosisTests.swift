@@ -408,7 +408,10 @@ struct DiagnosisTests {
         #expect(elsewhere?.detail.hasSuffix("none of them uses redis://10.0.0.3:6379") == true, "\(elsewhere as Any)")
         let odd = only(found(usual + [("d", try settings(maxTTL: 30)), ("d", try settings(maxTTL: 30))]), .clients, .error, [])
         #expect(odd?.detail == "d@10.0.0.3, d@10.0.0.4: maxTTL is 30 s, not 60 s")
-        _ = only(found(usual + [("d", try settings(3))]), .clients, .error, [])
+        let fewer = only(found(usual + [("d", try settings(3))]), .clients, .error, [])
+        #expect(fewer?.why.contains("While d@10.0.0.3 is running with 3 nodes, a new client with 5 acquires no locks") == true)
+        let longer = only(found(usual + [("d", try settings(maxTTL: 100))]), .clients, .error, [])
+        #expect(longer?.why.contains("Clients that have seen d@10.0.0.3 keep its pauses of about 101 s") == true)
         _ = only(found(usual + [("d", try settings(5, "m"))]), .clients, .warning, [])
         // Other hosts are aliases if their clients are on every node, and otherwise nobody knows.
         let aliased = try list(usual + [("d", settings(5, "m"))])

@@ -106,6 +106,8 @@ struct StatusReport: Report {
     let counts: Counts
     private(set) var nodes: [NodeRow]
     private(set) var oddClients: [ClientSettingsComparison.Outliers]?
+    /// See `ClientSettingsComparison.consequences`.
+    private var clientWarnings: [String] = []
     /// The indices of the nodes that do not vote only because this user lacks a permission.
     private let denying: [Int]
 
@@ -173,8 +175,9 @@ struct StatusReport: Report {
             return health
         }
         self.init(deployment.nodes, responses, inOneCluster: deployment.endpoints.isOneCluster)
-        let outliers = ClientSettingsComparison(responses.map { (try? $0.answer.get())?.clients ?? [] }, in: deployment).outliers
-        oddClients = outliers.isEmpty ? nil : outliers
+        let comparison = ClientSettingsComparison(responses.map { (try? $0.answer.get())?.clients ?? [] }, in: deployment)
+        oddClients = comparison.outliers.isEmpty ? nil : comparison.outliers
+        clientWarnings = comparison.consequences.map { "warning: \($0)" }
         // Voters share their witnesses, so the first speaks for all.
         for (index, survey) in await surveys.enumerated() where index == 0 || !deployment.hasVoters {
             guard let noun = deployment.endpoints[index].failover?.witnessNoun, let shortage = survey.shortage(of: noun) else { continue }
@@ -211,7 +214,7 @@ struct StatusReport: Report {
             let texts = [node.evictionWarning].compactMap(\.self) + (node.warnings ?? [])
             return texts.map { "warning: \(node.node) \($0)" }
         }
-        let sentences = warnings + outliers + denials + [summary]
+        let sentences = warnings + outliers + clientWarnings + denials + [summary]
         return table.lines(width: width) + primaries + sentences.flatMap { wrapped($0, width: width) }
     }
 

@@ -156,7 +156,9 @@ extension Diagnosis {
         let lists = facts.compactMap(\.clients)
         guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)", isKnown: false) }
         let comparison = ClientSettingsComparison(facts.map { $0.clients ?? [] }, in: deployment)
-        var problems = comparison.outliers.map(Self.finding(about:))
+        let why = ([Finding.Check.clients.why] + comparison.consequences.map { "\($0.prefix(1).uppercased())\($0.dropFirst())." })
+            .joined(separator: " ")
+        var problems = comparison.outliers.map { Self.finding(about: $0, why: why) }
         problems += comparison.namesWithSeveralPrefixes.map { name in
             Finding(
                 .clients, .warning, "clients named \(name) use several prefixes, so they do not exclude each other",
@@ -175,7 +177,7 @@ extension Diagnosis {
             problems.append(
                 Finding(
                     .clients, .warning,
-                    "this command has other settings than the clients: \(own.joined(separator: ", "))", remedy))
+                    "this command has other settings than the clients: \(own.joined(separator: ", "))", remedy, why: why))
         }
         let majority = comparison.majority[deployment.sharedSettings.prefix]
         if let majority, let doubt = comparison.differences(of: deployment.sharedSettings, from: majority).first {
@@ -188,10 +190,12 @@ extension Diagnosis {
             unless: problems)
     }
 
-    private static func finding(about outliers: ClientSettingsComparison.Outliers) -> Finding {
+    private static func finding(about outliers: ClientSettingsComparison.Outliers, why: String) -> Finding {
         switch outliers.kind {
         case .conflict:
-            Finding(.clients, .error, "\(outliers)", "stop those that differ, and make the settings equal, \(SharedSettings.inAllClients)")
+            Finding(
+                .clients, .error, "\(outliers)", "stop those that differ, and make the settings equal, \(SharedSettings.inAllClients)",
+                why: why)
         case .database:
             Finding(
                 .clients, .warning, "\(outliers)",
