@@ -15,7 +15,7 @@ struct PauseWordingTests {
         failover.isFirstTerm = marker.isFirst
         var row = NodeRow("redis://a", NodeVotingStatus(identity: server, quarantine: pause, failover: failover, pause: pause), nil)
         row.addPrimary(failover)
-        return row.failoverLines(width: 1000).joined()
+        return row.detailLines(width: 1000).joined()
     }
 
     @Test func `a missing proof is named, and awaited only during the pause`() throws {

@@ -106,11 +106,13 @@ struct FaultKindTests {
     func evicting() async throws {
         try await under(.evict) { (cluster, nodes) async throws in
             for node in nodes {
+                // The volatile policies evict only keys that expire, as locks do.
+                try await eventually("the expiry") { try await Int(cluster.fleet[node].cli("EXPIRE", Self.key, "600")) != nil }
                 #expect(try await eventually { try await !hasKey(cluster, node) })
                 #expect(try await eventually { try await cluster.fleet[node].cli("SET", "other", "value") == "OK" })
             }
         } afterwards: { (cluster, nodes) async throws in
-            for node in nodes { #expect(try await cluster.fleet[node].cli("CONFIG", "GET", "maxmemory") == "maxmemory\n0") }
+            for node in nodes { #expect(try await cluster.fleet[node].cli("CONFIG", "GET", "maxmemory") == "maxmemory\n\(1 << 30)") }
         }
     }
 

@@ -204,6 +204,7 @@ extension CoordinatorState {
     /// Reports that a node has begun to pause because of an eviction or a flush, and lets each holder find out whether its key is gone.
     mutating func keysWereLost(on id: NodeID, _ pause: KeyLossPause) {
         if nodeGroup.log.isReporting { nodeGroup.log.warnOfKeyLoss(on: id, pause) }
+        if nodeGroup.log.isReporting { metrics?.note(.lostKeys(id, pause.cause)) }
         // The tick comes later, because the node client may be in the middle of a new connection.
         coordinator.onLoop { $0.tick { state in state.restoreHeldKeys(at: state.environment.now()) } }
     }

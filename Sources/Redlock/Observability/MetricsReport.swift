@@ -24,6 +24,8 @@ struct MetricsReport: Sendable {
         case failedOver(NodeID)
         /// It is known whether that primary pauses.
         case failoverEnded(NodeID, FailoverOutcome)
+        /// A node has begun to pause after an eviction or a flush.
+        case lostKeys(NodeID, KeyLoss.Cause)
         /// The body of a periodic job has returned, or else has thrown, after running for the given time.
         case jobEnded(isCompleted: Bool, after: Nanoseconds)
         /// A process has found that the previous run of a periodic job left no result.

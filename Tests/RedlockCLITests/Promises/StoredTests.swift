@@ -18,6 +18,7 @@ extension EndToEnd {
                 let replicationID = try #require(info["master_replid"])
                 for line in lines {
                     let command = line.replacing("RUNID", with: runID).replacing("REPLID", with: replicationID)
+                        .replacing("NOW", with: "\(Int64(Date().timeIntervalSince1970))000000")
                     _ = try await server.command(command.split(separator: "\t").map(String.init))
                 }
             }
@@ -87,6 +88,20 @@ extension EndToEnd {
                     #expect(status["nodes.state"] == [state], "\(prefix) \(status)")
                 }
                 #expect(try await server.cli("GET", TermMarker.leadKey(prefix: "heir:")) == "1500")
+            }
+        }
+
+        @Test("the markers that record evictions and flushes")
+        func losses() async throws {
+            try await withRedisServer { server in
+                // After SWAPDB, even an admitted server pauses for a prefix that has no marker.
+                try await server.perform("SWAPDB", "0", "1")
+                try await server.admit()
+                try await store("losses", on: [server])
+                for (prefix, status) in [("old:", 0), ("recent:", 69), ("admitted:", 0), ("none:", 69)] as [(String, Int32)] {
+                    let result = try await Program(nodes: [server.url])("status", "--json", "--prefix", prefix, "--max-ttl", "1h")
+                    #expect(result.status == status && result.output.contains("pause_ms") == (prefix == "recent:"), "\(prefix) \(result)")
+                }
             }
         }
 

@@ -129,6 +129,23 @@ struct MetricsTests {
         #expect(!selected.isEmpty && Set(selected).subtracting(known) == [])
     }
 
+    @Test func `a flush is counted once as a pause of its node, with its cause`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let metrics = TestMetrics()
+            func pauses(_ labels: (String, String)...) -> Int64 {
+                metrics.counterTotal(label: "redlock_node_pauses_total", dimensions: labels)
+            }
+            var configuration = fleet.configuration
+            configuration.lanes = 2
+            let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: configuration) }
+            await (try redlock.acquire("job", ttl: .seconds(60))).release()
+            await fleet.wipe(node: 2)
+            try await report("the pause", in: fleet) { pauses() > 0 }
+            await redlock.shutdown()
+            #expect(pauses() == 1 && pauses(("node", fleet.urls[1]), ("cause", "flush")) == 1)
+        }
+    }
+
     @Test func `two clients have series of their own, and each is counted until it is shut down`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in
             let metrics = TestMetrics()

@@ -42,7 +42,13 @@ private func impaired(_ node: Int, _ impairment: Impairment, from: Int64, until:
     @Test("After a broken assumption, all nodes are in doubt until the end")
     func outside() {
         let expected = (0..<3).map { impaired($0, .restarting, from: 10, until: .distantFuture) }
-        #expect(Impairments.of([fault(.flushall, nodes: [2], from: 10, until: 20)], in: plan) == expected)
+        #expect(Impairments.of([fault(.promote, nodes: [2], from: 10, until: 20)], in: plan) == expected)
+    }
+
+    @Test("An eviction or a flush breaks no assumption, and impairs its nodes like a restart", arguments: [FaultKind.evict, .flushall])
+    func lostKeys(kind: FaultKind) {
+        let expected = [impaired(2, .restarting, from: 10, until: second(22))]
+        #expect(Impairments.of([fault(kind, nodes: [2], from: 10, until: 20)], in: plan) == expected)
     }
 
     @Test("A failover impairs other voters only during the election, and a dead primary's is certainly down for most of a pause")

@@ -6,7 +6,7 @@ import RedlockNode
 struct AdmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "admit",
-        abstract: "Let new servers vote immediately.",
+        abstract: "Let new or paused servers vote immediately.",
         usage: "redlock admit [NODE...] [--yes] [OPTIONS]",
         discussion: """
             A server that has just started may have forgotten locks that are still held, so clients ignore its votes during a quarantine. \
@@ -28,6 +28,10 @@ struct AdmitCommand: AsyncParsableCommand {
             that use the same prefix. If the node shows signs of earlier use, you must confirm on a terminal, even with --yes. The signs \
             are a record of an earlier primary, a promotion, a Sentinel epoch above 0, or a running client that knew an earlier primary. \
             admit waits 3 s for those clients to reconnect.
+
+            A server that has evicted keys or was flushed is paused too. admit ends this pause for clients that use the same prefix, until \
+            the next eviction or flush. That is safe only if no client still holds a lock from before the loss. If a client has noticed \
+            the loss, admit asks for confirmation unless you pass --yes.
 
             Don't run admit from a startup script. If none of those clients reconnects in time, a server that restarted without its data \
             looks exactly like a new server.
@@ -81,6 +85,9 @@ struct AdmitCommand: AsyncParsableCommand {
     /// The error message for a node that still cannot vote after `redlock admit` has run, or nil if the node votes.
     private static func fault(of node: NodeRow) -> String? {
         if node.state == .votes { return nil }
+        if node.state == .quarantined, case .keyLoss(let cause)? = node.pauseCause {
+            return "\(node.node) still does not vote: \(cause.detail)"
+        }
         if node.pauseMs != nil { return "\(node.node) still does not vote: it has failed over or restarted; wait for its pause to end" }
         return "\(node.node) still does not vote: it "
             + (node.reason
@@ -107,25 +114,28 @@ struct AdmitCommand: AsyncParsableCommand {
     ///
     /// - Returns: the messages that explain why nothing is admitted, or nil if the operator confirmed.
     private func refusal(of admission: Admission) -> [String]? {
-        let wait = admission.longestQuarantine.map(\.countdown)
+        let start = admission.awaitsFirstClient ? " after the next client has connected" : ""
+        let wait = admission.longestQuarantine.map { $0.countdown + start }
         guard Confirmation.isPossible else {
             let advice = wait.map { "wait \($0)" } ?? "do what redlock doctor says about those that were replicas"
+            let condition =
+                admission.endsPauseAfterKeyLoss
+                ? "no client still holds a lock that the servers have lost" : "the servers are new and replace no others"
             let override =
-                admission.endsPauseAfterFailover
-                ? "; --yes does not end the pause after a failover"
-                : ", or add --yes if the servers are new and replace no others"
+                admission.endsPauseAfterFailover ? "; --yes does not end the pause after a failover" : ", or add --yes if \(condition)"
             return admission.riskSigns + ["nothing was admitted; \(advice)\(override)"]
         }
         let question =
-            "These signs say that locks were given before. Servers that restarted may have forgotten them, and can then give them to a "
-            + "second holder." + (wait.map { " Without admission they vote in \($0)." } ?? "")
+            "These signs say that locks were given before. Servers that restarted\(admission.endsPauseAfterKeyLoss ? " or lost keys" : "") "
+            + "may have forgotten them, and can then give them to a second holder."
+            + (wait.map { " Without admission they vote in \($0)." } ?? "")
         let lines = (admission.riskSigns + [question]).flatMap { wrapped($0, width: Terminal.error.size.columns) }
         return Confirmation.ask(lines, for: "admit") ? nil : ["not confirmed; nothing was admitted"]
     }
 }
 
 /// Admits new servers: stores an `AdmissionMark` on a plain node, and ends the pause in the `TermMarker` of one that
-/// fails over.
+/// fails over. It also ends the pause after an eviction or a flush.
 ///
 /// Admitting a server that only restarted is unsafe, because it may have forgotten locks that are still held. So the
 /// nodes are first probed for signs that the deployment has granted locks before.
@@ -153,7 +163,7 @@ struct Admission: Sendable {
     /// The chosen nodes that only a restart quarantine or a pause keeps from voting, by index.
     private var candidates: [Int: NodeVotingStatus] {
         chosen.reduce(into: [:]) { candidates, index in
-            if responses[index].fault == nil, responses[index].votingStatus?.quarantine != nil {
+            if responses[index].fault == nil, responses[index].votingStatus?.votesForClients == false {
                 candidates[index] = responses[index].votingStatus
             }
         }
@@ -162,9 +172,15 @@ struct Admission: Sendable {
     /// The time until all `candidates` would vote by themselves. Nil if one of them was a replica, whose quarantine
     /// never ends by itself.
     var longestQuarantine: Duration? {
-        candidates.values.contains { $0.endlessQuarantineReason != nil }
-            ? nil : candidates.values.compactMap(\.quarantine).max() ?? .zero
+        if candidates.values.contains(where: { $0.endlessQuarantineReason != nil }) { return nil }
+        let unstarted = awaitsFirstClient ? deployment.quarantine?.duration : nil
+        return (candidates.values.map(\.quarantine) + [unstarted]).compactMap(\.self).max() ?? .zero
     }
+
+    /// Whether the pause of a candidate begins only when the next client connects.
+    var awaitsFirstClient: Bool { candidates.values.contains(where: \.hasUnrecordedLoss) }
+
+    var endsPauseAfterKeyLoss: Bool { candidates.values.contains { $0.keyLoss != nil } }
 
     /// The candidates whose pause certainly follows another primary or term, by index.
     private var successors: [Int] { candidates.filter { $0.value.pause != nil && !$0.value.isFirstUse }.keys.sorted() }
@@ -180,7 +196,12 @@ struct Admission: Sendable {
         let failovers = successors.map {
             "\(deployment.nodes[$0]) is not new: \(NodeRow.PauseCause.failover.explanation)"
         }
-        return failovers + signsInResponses
+        // A loss that no client has noticed is no sign, because a new server may have been flushed while it was set up.
+        let losses = candidates.sorted { $0.key < $1.key }.compactMap { index, status -> String? in
+            guard let loss = status.keyLoss, !status.hasUnrecordedLoss else { return nil }
+            return "\(deployment.nodes[index]) \(loss.cause.event), so it may lack locks that are still held"
+        }
+        return failovers + losses + signsInResponses
     }
 
     private var signsInResponses: [String] {
@@ -189,7 +210,7 @@ struct Admission: Sendable {
             case .failure(let fault): "\(node) may have locks, but cannot be asked: it \(fault.detail)"
             case .success(let lock?): "\(node) has locks, for example \(lock)"
             case .success(nil):
-                response.votingStatus?.quarantine == nil ? "\(node) votes already, so locks may have been given" : nil
+                response.votingStatus?.votesForClients != false ? "\(node) votes already, so locks may have been given" : nil
             }
         }
     }
@@ -208,9 +229,11 @@ struct Admission: Sendable {
 
     /// Admits the chosen nodes. Returns an error message for each that could not be admitted.
     func admit() async -> [String] {
-        let answers = await NodeConnections(deployment, isObserver: false).query { node, _ throws(NodeFault) in
+        let connections = NodeConnections(deployment, isObserver: false)
+        let answers = await connections.query { node, _ throws(NodeFault) in
             let index = node.id.index
-            guard let candidate = candidates[index] else { return }
+            guard let candidate = candidates[index], candidate.quarantine != nil else { return }
+            guard candidate.pauseKind(in: deployment) != .keyLoss else { return }
             // Both commands name the server process that was probed, so they cannot admit a later one.
             if let term = candidate.failover?.marker.term {
                 // A client may yet show that the node is not new. The operator has confirmed only the known successors.
@@ -220,8 +243,14 @@ struct Admission: Sendable {
                 try await node.send(AdmissionMark.command(admitting: candidate.identity))
             }
         }
+        // These connections have recorded any loss that no client had seen, and so may have started a pause themselves.
+        let endings = await connections.queryUnchecked { node, client throws(NodeFault) in
+            guard candidates[node.id.index] != nil, answers[node.id.index].fault == nil else { return }
+            try await client.admitAfterKeyLoss(timeout: node.timeout)
+        }
         return chosen.compactMap { index in
-            let fault = responses[index].fault ?? (candidates[index] == nil ? nil : answers[index].fault)
+            var fault = responses[index].fault ?? (candidates[index] == nil ? nil : answers[index].fault)
+            if case .failure(let ending) = endings[index], candidates[index] != nil { fault = fault ?? ending }
             return fault.map { "\(deployment.nodes[index]) was not admitted: it \($0.detail)" }
         }
     }
@@ -232,7 +261,7 @@ struct Admission: Sendable {
             try? await Task.sleep(for: settlingTime(of: votingStatus, findsLocks: findsLocks))
             return findsLocks ? try await traces(on: node, deployment) : Traces()
         }
-        guard responses.contains(where: { $0.votingStatus?.isFirstUse == true }) else { return responses }
+        guard responses.contains(where: { $0.votingStatus?.mayBeUnused == true }) else { return responses }
         let settled = await NodeConnections(deployment).query { _, _ in }
         return zip(responses, settled).map { update($0, with: $1) }
     }
@@ -241,13 +270,13 @@ struct Admission: Sendable {
     private static func settlingTime(of status: NodeVotingStatus, findsLocks: Bool) -> Duration {
         // The uptime does not tell how long clients could reach this primary: a restarted Cluster node refuses
         // writes for a while, and an address can move to a server that has run for long.
-        if status.isFirstUse { return .seconds(settlingSeconds) }
+        if status.isFirstUse || findsLocks && status.hasUnrecordedLoss { return .seconds(settlingSeconds) }
         return findsLocks ? .seconds(max(settlingSeconds - status.identity.uptimeSeconds, 0)) : .zero
     }
 
-    /// Gives a node that seemed to be in its first use the status that it has after the settling time.
+    /// Gives a node that seemed to be unused the status that it has after the settling time.
     private static func update(_ response: NodeResponse<Traces>, with settled: NodeResponse<Void>) -> NodeResponse<Traces> {
-        guard let earlier = response.votingStatus, earlier.isFirstUse else { return response }
+        guard let earlier = response.votingStatus, earlier.mayBeUnused else { return response }
         var response = response
         if let fault = settled.fault {
             response.answer = .failure(fault)
@@ -285,4 +314,9 @@ struct Admission: Sendable {
         }
         return traces
     }
+}
+
+extension NodeVotingStatus {
+    /// Whether the node is paused, and a client that is still running may yet show that it has been used.
+    fileprivate var mayBeUnused: Bool { isFirstUse || hasUnrecordedLoss }
 }

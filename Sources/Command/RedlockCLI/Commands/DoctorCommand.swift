@@ -35,7 +35,8 @@ struct DoctorCommand: AsyncParsableCommand {
               counts         the number of findings at each level: ok, warning, error
               nodes[]        node, state, flavour, version, role, mode, uptime_ms,
                              quarantine_ms, reason, eviction_warning, warnings, and the
-                             keys of failover-capable nodes (see redlock help status)
+                             keys of paused and failover-capable nodes (see redlock
+                             help status)
                 witnesses[]  each Sentinel or Cluster node in the URL: address, agrees
                              (with the majority), and either id, primary and epoch, or the
                              reason why it reports no primary
@@ -107,7 +108,8 @@ struct DoctorReport: Report {
         let votingStatuses = facts.map(diagnosis.votingStatus)
         let refusals = NodeVotingStatus.refusals(votingStatuses, named: facts.map(\.name), mayShareServers: diagnosis.deployment.hasVoters)
         nodes = facts.indices.map { index in
-            var row = NodeRow(facts[index].name, votingStatuses[index], facts[index].voteFault ?? refusals[index])
+            let fault = facts[index].voteFault ?? refusals[index]
+            var row = NodeRow(facts[index].name, votingStatuses[index], fault, countsUnrecordedLoss: true)
             if let server = facts[index].server {
                 row.addServerDetails(server, serverWarnings: diagnosis.openWarnings(about: facts[index]))
             }

@@ -13,9 +13,10 @@ struct InspectCommand: AsyncParsableCommand {
               held         a quorum of nodes stores the same holder
               free         no node stores a holder, and enough nodes responded to be sure
               split        some nodes store a holder, but no holder has a quorum
-              paused       nodes have restarted or failed over, and may have forgotten the
-                           lock. Shown as "probably held" if a quorum still stores it. In
-                           JSON, the verdict is quarantined in both cases
+              paused       nodes have restarted, failed over, evicted keys or been
+                           flushed, and may have forgotten the lock. After a restart or
+                           a failover, it is shown as "probably held" if a quorum still
+                           stores it. In JSON, the verdict is quarantined in both cases
               unknown      too few nodes could be read
 
             A lock that is released before its --at-least or --once-per time has passed is in a cooldown: nobody holds it, but nobody can \

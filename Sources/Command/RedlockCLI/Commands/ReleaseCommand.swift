@@ -168,8 +168,7 @@ struct ReleaseCommand: AsyncParsableCommand {
         let fence = ForcedFence(
             before: lock, after: after, clockTolerance: deployment.clockTolerance.duration, template: deployment.commandTemplate)
         let quarantined = zip(lock.snapshots, outcomes).count { $0.state == .free && $0.quarantine != nil && $1.state == .free }
-        let isPause = lock.snapshots.contains(where: \.isPaused)
-        let verdict = RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined, isPause: isPause)
+        let verdict = RemovalVerdict(outcomes, anyHolder: true, quarantined: quarantined, pauseKinds: lock.snapshots.pauseKinds)
         return ReleaseReport(resource, key, deployment.nodes, verdict, outcomes, fence: fence)
     }
 

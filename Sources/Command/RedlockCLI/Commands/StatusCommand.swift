@@ -14,7 +14,7 @@ struct StatusCommand: AsyncParsableCommand {
             fastest of a few round trips. A node that may evict locks, or that doesn't let clients check its state, still votes but gets a \
             warning.
 
-            A node is "paused" while clients ignore its votes. There are two kinds of pause:
+            A node is "paused" while clients ignore its votes. There are three kinds of pause:
 
               Quarantine      A restarted server may have forgotten locks that are still
                               held, so it can't vote until they have expired. The length
@@ -23,6 +23,11 @@ struct StatusCommand: AsyncParsableCommand {
                               or after a failover, until any locks on the old primary have
                               expired. The pause starts when the first client discovers
                               the new primary. That client may be this command.
+              Lost keys       A server that has evicted keys or was flushed can't vote
+                              for one quarantine, because it may have lost locks. Holders
+                              can still renew the locks that it has kept. The pause starts
+                              when the first client notices the loss. This command
+                              doesn't start it.
 
             For a Sentinel, Cluster or managed (failover-capable) node, the output also shows the current primary.
 
@@ -40,11 +45,13 @@ struct StatusCommand: AsyncParsableCommand {
               counts       nodes, answering, voting
               nodes[]      node, state, round_trip_us, flavour, version, role, mode,
                            uptime_ms, quarantine_ms, reason, eviction_warning, warnings.
-                           Failover-capable nodes add primary, run_id, epoch, pause_ms,
-                           pause_cause (first_use or failover), no_heir_cause,
-                           no_heir_reason and last_failover (heir if no pause was
-                           needed, otherwise paused). Cluster voters add slot
-                state      votes, quarantined (either kind of pause), unreachable or
+                           A failover pause or lost keys add pause_cause (first_use,
+                           failover, eviction, flush or statistics_reset), and pause_ms
+                           once the pause has started. Failover-capable nodes add
+                           primary, run_id, epoch, no_heir_cause, no_heir_reason and
+                           last_failover (heir if no pause was needed, otherwise
+                           paused). Cluster voters add slot
+                state      votes, quarantined (any kind of pause), unreachable or
                            unfit. An unfit node responds but can't vote, because it is a
                            replica, a Sentinel, part of a Cluster, listed twice, not
                            Redis, out of memory or too slow, or it rejects this user
@@ -126,12 +133,15 @@ struct StatusReport: Report {
         var fault: NodeFault?
         var clients: Set<ConnectedClient> = []
         var warnings: [NodeWarning] = []
+        /// Whether this user can lock, but can't record a loss of keys. Its clients then start no pause.
+        var ignoresUnrecordedLoss = false
     }
 
     init(_ names: [String], _ responses: [NodeResponse<Health>], inOneCluster: Bool = false) {
         let faults = responses.map { $0.fault ?? (try? $0.answer.get())?.fault }
         nodes = responses.enumerated().map { index, response in
-            var row = NodeRow(names[index], response.votingStatus, faults[index])
+            let ignoresLoss = (try? response.answer.get())?.ignoresUnrecordedLoss == true
+            var row = NodeRow(names[index], response.votingStatus, faults[index], countsUnrecordedLoss: !ignoresLoss)
             if let failover = response.votingStatus?.failover { row.addPrimary(failover) }
             guard let health = try? response.answer.get(), let server = response.votingStatus?.identity else { return row }
             row.roundTripUs = health.roundTripUs
@@ -170,6 +180,10 @@ struct StatusReport: Report {
                 do throws(NodeFault) { try await probe.take(on: node) } catch { health.fault = error }
                 health.fault = health.fault ?? deployment.latencyFault(best)
             }
+            if votingStatus.hasUnrecordedLoss, health.fault == nil, Preflight.refusal(of: votingStatus.identity) == nil {
+                let marker = IntactMarkerProbe(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
+                health.ignoresUnrecordedLoss = try await marker.isDenied(on: node)
+            }
             health.clients = await node.connectedClients(of: deployment) ?? []
             health.warnings = deployment.warnings(about: votingStatus.identity).filter { !node.link.endpoint.accepts($0) }
             return health
@@ -197,7 +211,7 @@ struct StatusReport: Report {
         let denials = Set(rows.filter { $0.state == .votes }.compactMap(\.reason)).sorted().map { "a node that \"answers\" \($0)" }
         let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: rows) { node in
             [
-                node.reason == nil ? node.vote : "answers", Duration.microseconds(node.roundTripUs ?? 0).latency,
+                node.state == .votes && node.reason != nil ? "answers" : node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency,
                 "\(node.flavour ?? "") \(node.version ?? "")",
                 node.uptimeMs.map { Duration.milliseconds($0).text } ?? "unknown",
             ]
@@ -209,13 +223,13 @@ struct StatusReport: Report {
             case .hosts, .unexplained: "other URLs than most clients, which is safe only for aliases: \(clients)"
             }
         }
-        let primaries = nodes.flatMap { $0.failoverLines(width: width) }
+        let details = nodes.flatMap { $0.detailLines(width: width) }
         let warnings = nodes.flatMap { node -> [String] in
             let texts = [node.evictionWarning].compactMap(\.self) + (node.warnings ?? [])
             return texts.map { "warning: \(node.node) \($0)" }
         }
         let sentences = warnings + outliers + clientWarnings + denials + [summary]
-        return table.lines(width: width) + primaries + sentences.flatMap { wrapped($0, width: width) }
+        return table.lines(width: width) + details + sentences.flatMap { wrapped($0, width: width) }
     }
 
     var summary: String {

@@ -17,6 +17,8 @@ struct ACLPermission: Sendable, Hashable {
         case waiting = "Clients cannot wait in line there, so some may wait much longer than others."
         case sharing = "Locks cannot be shared there."
         case addressing = "Clients cannot see which kind of address the Cluster prefers, and may not reach a new primary."
+        case detectingLosses =
+            "Clients miss flushes there, and evictions from before they connected, so two clients can hold one lock."
         case tools = "Some `redlock` commands, such as doctor, list and admit, do less there or fail."
     }
 }
@@ -81,6 +83,7 @@ struct ACLProbe: Sendable {
         let broken = key.forcedReleaseName(of: value)
         let admitted = "\(LockKey.admittedName)"
         let termMarker = TermMarker.key(prefix: prefix)
+        let intactMarker = IntactMarkerProbe(prefix: prefix, usesScripts: usesScripts)
 
         // Redis allows no space in an ACL rule, even in quotes, so the pattern matches it with a wildcard.
         func keys(_ beginning: StaticString = "") -> String {
@@ -90,7 +93,7 @@ struct ACLProbe: Sendable {
         let patterns = [
             name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.waitQueuePrefix),
             requests: keys(LockKey.queuedRequestsPrefix), readers: keys(LockKey.readersPrefix),
-            broken: keys(LockKey.forcedReleasePrefix),
+            broken: keys(LockKey.forcedReleasePrefix), intactMarker.key: keys(),
             admitted: "~\(admitted)*", termMarker: "~\(admitted):*", channel: Self.channels,
         ]
         func attempt(_ purpose: ACLPermission.Purpose, _ commands: [String]...) {
@@ -117,6 +120,8 @@ struct ACLProbe: Sendable {
             attempt(.locks, ["CLUSTER", "NODES"])
             attempt(.addressing, ["CLUSTER", "SLOTS"])
         }
+        attempt(.detectingLosses, ["GET", intactMarker.key])
+        for command in intactMarker.write { attempt(.detectingLosses, command.map { String(decoding: $0, as: UTF8.self) }) }
         attempt(.tools, ["CLIENT", "SETNAME", value])
         if usesScripts {
             // GET tests the key patterns. Redis does not check the keys of a command that is itself denied.

@@ -75,11 +75,22 @@ extension Diagnosis {
     }
 
     var memory: [Finding] {
+        let unnoticedFlushes = nodeFindings { node in
+            guard node.hidesCommandCounts, node.failover == nil, hasQuarantine(node) else { return nil }
+            return .unknown(.memory, "not known: whether it was flushed, because it hides INFO commandstats; a new client can miss a flush")
+        }
+        return evictionAndLimit + unnoticedFlushes
+    }
+
+    private var evictionAndLimit: [Finding] {
         checkEachNode(.memory, otherwise: "none evicts, and none is near its limit") { node in
             guard let server = node.server else { return nil }
             let limit = node.memory?.limit ?? 0
             // A Sentinel reports no memory, and the mode check refuses it.
             guard server.mode != "sentinel" else { return nil }
+            if acceptsEviction(node), server.maxmemoryPolicy != "noeviction" {
+                return Finding(.memory, .ok, "accepted in its URL: may evict locks, and two clients can then hold one lock")
+            }
             guard let policy = server.maxmemoryPolicy else {
                 return findingOfHidden(.eviction, .memory, on: node)
                     ?? Finding(.memory, .ok, "hides its maxmemory-policy, but evicts nothing while it has no maxmemory")
@@ -87,16 +98,30 @@ extension Diagnosis {
             if policy != "noeviction" {
                 let withoutLimit = server.maxmemory == nil ? ", and it hides its maxmemory" : ", once maxmemory is set"
                 let condition = limit > 0 ? "" : withoutLimit
+                let obstacle = obstacleToEvictionPause(on: node)
                 return Finding(
-                    .memory, limit > 0 ? .error : .warning,
+                    .memory, limit > 0 && obstacle != nil ? .error : .warning,
                     "may evict locks: maxmemory-policy \(NodeFault.safe(policy))\(condition)",
-                    "\(NodeFault.cacheAdvice); otherwise \(Self.configRemedy("maxmemory-policy noeviction"))")
+                    "\(NodeFault.cacheAdvice); otherwise \(Self.configRemedy("maxmemory-policy noeviction"))",
+                    why: obstacle.map { "Two clients can hold one lock after an eviction, because \($0)." }
+                        ?? "Each eviction pauses the node, so a server that keeps evicting keys grants no locks.")
             }
             guard node.memory != nil, server.maxmemory != nil else {
                 return Finding.unknown(.memory, "does not evict; how near it is to its limit is not known")
             }
             return findingOfFullMemory(on: node)
         }
+    }
+
+    private func hasQuarantine(_ node: NodeFacts) -> Bool {
+        deployment.quarantine != nil && !deployment.endpoints.contains { $0.description == node.name && $0.isThrowaway }
+    }
+
+    /// Why some clients would not pause the node after an eviction; nil if all would.
+    private func obstacleToEvictionPause(on node: NodeFacts) -> String? {
+        if !hasQuarantine(node) { return "the quarantine is off" }
+        if node.server?.evictedKeys == nil { return "the server hides evicted_keys in INFO" }
+        return node.isDeniedIntactMarker ? "this user may not record evictions (see rights)" : nil
     }
 
     /// The finding about a server that is full or nearly so. It names the fencing counters if they take half of the memory or more.
@@ -191,7 +216,7 @@ extension Diagnosis {
                 .leftovers, .warning, "has data that is no lock, for example \(foreignKey)",
                 "give locks servers of their own, \(SharedSettings.inAllClients); "
                     + "a prefix or another database does not help against FLUSHALL",
-                why: "Programs that empty a cache often delete all keys, and the locks with them.")
+                why: "Programs that empty a cache often delete all keys, and the locks with them. The node then has to pause.")
         }
         let left = nodeFindings { node in
             guard let left = node.leftovers, left.count > 0 else { return nil }

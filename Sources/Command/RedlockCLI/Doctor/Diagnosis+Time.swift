@@ -22,7 +22,7 @@ extension Diagnosis {
                 .uptime, .warning, "\(start) and votes in \(left.countdown)",
                 "wait; only if the server is new and replaces no other, run \(admitCommand)")
         }
-        return ok(.uptime, summary, isKnown: isKnown, unless: unknown + young)
+        return ok(.uptime, summary, isKnown: isKnown, unless: unknown + young + nodeFindings(keyLossFinding))
     }
 
     private var admitCommand: String { deployment.commandTemplate.command("admit") }
@@ -35,6 +35,24 @@ extension Diagnosis {
             "is paused \(status.isFirstUse ? "at first use" : "after a failover or a restart") and votes in \(pause.countdown)",
             status.isFirstUse ? "wait; only if the node is new and replaces no other, run \(admitCommand)" : "wait",
             why: "A new primary may lack locks, so its votes are ignored until all of them have expired.")
+    }
+
+    /// The finding for a node that is paused after an eviction or a flush.
+    private func keyLossFinding(about node: NodeFacts) -> Finding? {
+        guard let loss = node.keyLoss else { return nil }
+        let quarantine = (deployment.quarantine ?? .zero).duration.countdown
+        let time =
+            loss.timeLeft.map { "is paused for \($0.duration.countdown)" } ?? "pauses for \(quarantine) when the next client connects"
+        let prevention =
+            switch loss.cause {
+            case .eviction: "stop the evictions (see memory), because each one starts the pause again"
+            case .flush: "don't run FLUSHALL on this server, or FLUSHDB or SWAPDB on the locks' database"
+            case .statisticsReset: "don't run CONFIG RESETSTAT on this server"
+            }
+        return Finding(
+            .uptime, .warning, "\(loss.cause.event), and \(time)",
+            "wait, and \(prevention); only if no client can still hold a lock from before the loss, run \(admitCommand)",
+            why: "A server that has lost keys may lack locks, so it grants no new ones until all of them have expired.")
     }
 
     var clock: [Finding] {

@@ -89,7 +89,7 @@ extension Diagnosis {
         func countVotes(of statuses: [NodeVotingStatus]) -> Int {
             deployment.hasVoters ? statuses.count : Set(statuses.map(\.identity.runID)).count
         }
-        let votes = countVotes(of: statuses.filter { $0.quarantine == nil })
+        let votes = countVotes(of: statuses.filter(\.votesForClients))
         let eventualVotes = countVotes(of: statuses.filter { $0.endlessQuarantineReason == nil })
         let denying = facts.count(where: \.deniesOnlyThisUser)
         let voters = votes == 0 && denying > 0 ? "at most \(NodeShare(denying, of: facts.count))" : "\(NodeShare(votes, of: facts.count))"

@@ -11,6 +11,8 @@ extension Diagnosis {
         return Finding(check, warning, isAccepted: isAccepted(warning, by: node))
     }
 
+    func acceptsEviction(_ node: NodeFacts) -> Bool { deployment.endpoints.contains { $0.description == node.name && $0.acceptsEviction } }
+
     private func warnings(about node: NodeFacts) -> [NodeWarning] { node.server.map(deployment.warnings) ?? [] }
 
     private func isAccepted(_ warning: NodeWarning, by node: NodeFacts) -> Bool {

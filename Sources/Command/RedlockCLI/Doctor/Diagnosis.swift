@@ -97,9 +97,12 @@ struct Diagnosis: Sendable {
     func votingStatus(of node: NodeFacts) -> NodeVotingStatus? {
         guard let server = node.server else { return nil }
         guard let failover = node.failover else {
-            return NodeVotingStatus(identity: server, quarantine: deployment.quarantineLeft(of: server))
+            let pauses = [deployment.quarantineLeft(of: server), node.keyLoss?.timeLeft?.duration]
+            return NodeVotingStatus(identity: server, quarantine: pauses.compactMap(\.self).max(), keyLoss: node.keyLoss)
         }
-        return failover.status ?? NodeVotingStatus(identity: server, quarantine: nil)
+        var status = failover.status ?? NodeVotingStatus(identity: server, quarantine: nil)
+        status.keyLoss = node.keyLoss
+        return status
     }
 
     /// Whether any node fails over.

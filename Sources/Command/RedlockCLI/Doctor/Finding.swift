@@ -71,7 +71,7 @@ struct Finding: Encodable, Sendable, Hashable {
             case .roundTrip: "Each lock needs one round trip to more than half of the nodes."
             case .budget:
                 "The time spent acquiring a lock is subtracted from its ttl, and a round that takes too long fails."
-            case .memory: "A server that evicts keys gives locks away, and a full server cannot grant any."
+            case .memory: "A server that evicts keys loses locks, and a full server cannot grant any."
             case .persistence: "Risk: two clients can hold the same lock after a node restarts."
             case .uptime:
                 "A restarted node may have forgotten locks, so its votes are ignored until all of them have expired."

@@ -18,6 +18,10 @@ struct NodeFacts: Sendable {
     var memory: (used: Int64, limit: Int64)?
     /// The estimated memory of the fencing counters, in bytes. Only a server that `isNearlyFull` is examined for them.
     var counterBytes: Double?
+    /// The pause after an eviction or a flush that a client with this user would meet.
+    var keyLoss: KeyLossPause?
+    /// Whether `INFO commandstats` shows no commands. A new client then can't tell a flushed server from an unused one.
+    var hidesCommandCounts = false
     /// The measured round-trip times, shortest first.
     var roundTrips: [Nanoseconds] = []
     /// The offset of the server's wall clock from our monotonic clock, estimated at the midpoint of a round trip.
@@ -77,6 +81,9 @@ struct NodeFacts: Sendable {
 
     /// Whether the user has all ACL permissions that locking itself needs.
     var mayLock: Bool { missing.allSatisfy { !$0.purposes.contains(.locks) } }
+
+    /// Whether the user can lock, but can't use the marker that records evictions and flushes.
+    var isDeniedIntactMarker: Bool { mayLock && missing.contains { $0.purposes.contains(.detectingLosses) } }
 
     /// Why the node cannot vote, regardless of any restart quarantine.
     var voteFault: NodeFault? {
@@ -212,6 +219,7 @@ struct NodeFactCollector: Sendable {
             facts.server?.servedSlots = status.identity.servedSlots
             facts.server?.mark = status.identity.mark
             facts.failover?.status = status
+            facts.keyLoss = status.hasUnrecordedLoss && facts.isDeniedIntactMarker ? nil : status.keyLoss
         case .failure(let fault): facts.libraryFault = fault
         }
         facts.libraryFault = facts.libraryFault ?? facts.roundTrips.first.flatMap(deployment.latencyFault)
@@ -251,12 +259,13 @@ struct NodeFactCollector: Sendable {
     }
 
     private func readServer(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
-        let replies = try await node.replies(to: [["INFO"], ["ACL", "WHOAMI"]].map(\.asBytes))
+        let replies = try await node.replies(to: [["INFO"], ["ACL", "WHOAMI"], ["INFO", "commandstats"]].map(\.asBytes))
         if let text = replies[0].text {
             let info = ServerInfo(text)
             facts.server = try ServerIdentity(info, readAt: BootClock.now())
             facts.server?.spelling = node.spelling
             facts.file.read(info)
+            facts.hidesCommandCounts = replies[2].text?.contains("cmdstat_") != true
             if let used = info["used_memory"].flatMap({ Int64($0) }) {
                 facts.memory = (used, info["maxmemory"].flatMap { Int64($0) } ?? 0)
             }

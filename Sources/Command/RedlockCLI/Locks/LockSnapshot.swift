@@ -15,10 +15,16 @@ struct LockSnapshot: Sendable, Hashable {
     var shares: [ReaderShare]? = []
     /// The node's remaining quarantine or pause, during which it may have forgotten the lock. Nil if its vote counts.
     var quarantine: Duration?
-    /// Whether that quarantine is the pause of a node that fails over.
-    var isPaused = false
+    var pauseKind = PauseKind.restart
     /// For how long the node has neither restarted nor failed over. Nil if that is unknown.
     var continuity: Duration?
+
+    /// The cause of a `quarantine`.
+    enum PauseKind: Sendable, Hashable {
+        case restart, failover
+        /// An eviction or a flush. Holders keep renewing the keys that the node still has.
+        case keyLoss
+    }
 
     enum State: Sendable, Hashable {
         case free
@@ -43,6 +49,18 @@ struct LockSnapshot: Sendable, Hashable {
 
     /// Whether another program has stored a key of another Redis type under the lock's name.
     var isForeign: Bool { if case .wrongType = state { state != .jobRecord } else { false } }
+}
+
+extension [LockSnapshot] {
+    /// The kinds of pause that are under way on these nodes.
+    var pauseKinds: Set<LockSnapshot.PauseKind> { Set(filter { $0.quarantine != nil }.map(\.pauseKind)) }
+}
+
+extension Set<LockSnapshot.PauseKind> {
+    /// What has paused some nodes, given that one of them has lost keys. It is the rest of a sentence about those nodes.
+    var keyLossEvent: String {
+        count == 1 ? "may have evicted keys or been flushed" : "may have restarted, failed over, evicted keys or been flushed"
+    }
 }
 
 // MARK: - Reading one node

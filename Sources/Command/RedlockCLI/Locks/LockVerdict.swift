@@ -10,10 +10,10 @@ enum LockVerdict: Sendable, Hashable {
     case held(token: [UInt8], nodes: Int, atLeast: Duration?)
     /// The lock is free: no node stores a value for it, and the unavailable nodes are too few to form a quorum.
     case free
-    /// So many nodes restarted recently that they may have forgotten a lock that is still held. `left` is the time
-    /// until that is ruled out. `isPause` is set if one of them is a node that fails over. `claim` is a value that a quorum
+    /// So many nodes are paused that they may have forgotten a lock that is still held. `left` is the time
+    /// until that is ruled out, and `kinds` says why they are paused. `claim` is a value that a quorum
     /// stores if those nodes are counted, as when a holder has kept its lock through a restart.
-    case quarantined(nodes: Int, left: Duration, isPause: Bool = false, claim: [UInt8]? = nil)
+    case quarantined(nodes: Int, left: Duration, kinds: Set<LockSnapshot.PauseKind> = [.restart], claim: [UInt8]? = nil)
     /// Nobody holds the lock, but its key exists on some nodes: no value has a quorum, even if the unavailable
     /// nodes stored it too.
     case split(Split)
@@ -53,10 +53,13 @@ enum LockVerdict: Sendable, Hashable {
         let tally = LockTally(voters.map(\.token), in: Quorum(nodes: count))
         let holders = voters.compactMap(\.token)
         let possible = tally.supporters.count + unavailable
-        if tally.isTaken, let value = tally.value {
+        // A node that has lost other keys still renews the key that it has kept.
+        let keepers = snapshots.filter { $0.fault == nil && ($0.quarantine == nil || $0.pauseKind == .keyLoss) }
+        let kept = LockTally(keepers.map(\.token), in: Quorum(nodes: count))
+        if kept.isTaken, let value = kept.value {
             // The lock ends when fewer than a quorum of its keys are left, that is, at the quorum-th largest ttl.
-            let nodes = tally.supporters.count
-            let descendingTTLs = tally.supporters.compactMap { voters[$0].ttl }.sorted(by: >)
+            let nodes = kept.supporters.count
+            let descendingTTLs = kept.supporters.compactMap { keepers[$0].ttl }.sorted(by: >)
             let endless = nodes - descendingTTLs.count
             self = .held(token: value, nodes: nodes, atLeast: endless < quorum ? descendingTTLs[quorum - 1 - endless] : nil)
         } else if possible >= quorum {
@@ -67,7 +70,7 @@ enum LockVerdict: Sendable, Hashable {
             // The verdict holds until so many quarantines have ended that the rest cannot complete a quorum.
             self = .quarantined(
                 nodes: quarantined.count, left: quarantined.sorted()[possible + quarantined.count - quorum],
-                isPause: snapshots.contains(where: \.isPaused), claim: claim)
+                kinds: snapshots.pauseKinds, claim: claim)
         } else if snapshots.contains(where: { $0.state == .jobRecord }) {
             self = .split(.jobRecord)
         } else if foreign > 0 {
@@ -140,7 +143,9 @@ enum LockVerdict: Sendable, Hashable {
         case .quarantined(let nodes, _, _, let claim?):
             "probably held by \(Escaping.holderInFull(claim)), but \(NodeShare(nodes, of: count).subject(of: "are", "is")) paused, "
                 + "and cannot confirm that"
-        case .quarantined(let nodes, let left, isPause: true, _) where left <= Self.longestQuarantine:
+        case .quarantined(let nodes, let left, let kinds, _) where kinds.contains(.keyLoss) && left <= Self.longestQuarantine:
+            "paused: \(NodeShare(nodes, of: count)) \(kinds.keyLossEvent), and may lack a lock that is still held; wait \(left.countdown)"
+        case .quarantined(let nodes, let left, let kinds, _) where kinds.contains(.failover) && left <= Self.longestQuarantine:
             "paused: \(NodeShare(nodes, of: count).subject(of: "are", "is")) new, restarted or failed over, "
                 + "and may lack a lock that is still held; wait \(left.countdown)"
         case .quarantined(let nodes, let left, _, _):

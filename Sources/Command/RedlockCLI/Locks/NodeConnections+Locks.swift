@@ -32,9 +32,10 @@ extension Connections where Client == NodeClient {
             var snapshots = try await LockSnapshot.read(keys, detail, from: node)
             let continuity =
                 detail == .everything ? status.continuity(at: try await node.replies(to: [["TIME"].asBytes])[0].serverTime) : nil
+            let pauseKind = status.pauseKind(in: self.deployment)
             for index in snapshots.indices {
                 snapshots[index].quarantine = status.quarantine
-                snapshots[index].isPaused = status.pause != nil
+                snapshots[index].pauseKind = pauseKind
                 snapshots[index].continuity = continuity
             }
             return snapshots

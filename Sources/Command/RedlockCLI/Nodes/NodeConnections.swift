@@ -110,7 +110,7 @@ final class Connections<Client: Sendable>: Sendable {
 extension Connections where Client == NodeClient {
     /// - Parameters:
     ///   - usesScripts: whether the handshake loads the scripts; by default, as the deployment's clients do.
-    ///   - isObserver: see `NodeClientOptions.isObserver`. Only an admission is none, because it amends the stored term marker.
+    ///   - isObserver: see `NodeClientOptions.isObserver`. Only an admission is none, because it amends the stored markers.
     convenience init(_ deployment: Deployment, usesScripts: Bool? = nil, isObserver: Bool = true) {
         self.init(deployment, link: \.link) { endpoint, id, options, eventLoop throws(NodeFault) in
             var options = options
@@ -118,6 +118,11 @@ extension Connections where Client == NodeClient {
             options.isObserver = isObserver
             return try NodeClient(endpoint, id: id, options: options, on: eventLoop)
         }
+    }
+
+    /// Makes the connected nodes check for evictions and flushes. Later queries see the result, once it has arrived.
+    func checkForLostKeys() {
+        for case .success(let node) in clients { node.client.eventLoop.execute { node.client.verify() } }
     }
 
     /// Runs `body` on all nodes concurrently, and checks whether each node may vote. The responses are in node order.

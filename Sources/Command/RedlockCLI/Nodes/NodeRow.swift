@@ -45,9 +45,12 @@ struct NodeRow: Encodable, Sendable {
     /// How many jobs of a file the node lacks after `redlock jobs --import`. Nil if it was not read back.
     var lackingJobs: Int?
 
+    /// Whether the node is paused after an eviction or a flush.
+    var hasLostKeys: Bool { if case .keyLoss? = pauseCause { true } else { false } }
+
     /// Why a failover has paused the node if no client has stored an obstacle.
     private var unprovedReason: String {
-        pauseMs == nil
+        pauseCause != .failover
             ? "no client showed that it had lost no locks; that takes a planned failover with a client connected"
             : "no client has yet shown that it lost no locks; after a planned failover, a connected client does so within seconds"
     }
@@ -55,19 +58,27 @@ struct NodeRow: Encodable, Sendable {
     init(_ node: String) { self.node = node }
 
     /// A row with the node's voting state (votes, quarantined, unfit or unreachable) and the reason for it.
-    init(_ node: String, _ votingStatus: NodeVotingStatus?, _ fault: NodeFault?) {
+    ///
+    /// - Parameter countsUnrecordedLoss: whether the row shows the pause that the next client would start.
+    init(_ node: String, _ votingStatus: NodeVotingStatus?, _ fault: NodeFault?, countsUnrecordedLoss: Bool = false) {
         self.node = node
         quarantineMs = votingStatus?.endlessQuarantineReason == nil ? votingStatus?.quarantine?.milliseconds : nil
         if let pause = votingStatus?.pause {
             pauseMs = pause.milliseconds
             pauseCause = votingStatus?.isFirstUse == true ? .firstUse : .failover
         }
+        reason = votingStatus?.endlessQuarantineReason
+        if reason == nil, let loss = votingStatus?.keyLoss, loss.timeLeft != nil || countsUnrecordedLoss {
+            pauseMs = loss.timeLeft == nil ? nil : quarantineMs
+            pauseCause = .keyLoss(loss.cause)
+            reason = loss.cause.detail
+        }
         if let fault {
             state = fault.isRefusal ? .unfit : .unreachable
+            reason = fault.detail
         } else {
-            state = votingStatus?.quarantine == nil ? .votes : .quarantined
+            state = votingStatus?.quarantine == nil && !hasLostKeys ? .votes : .quarantined
         }
-        reason = fault?.detail ?? votingStatus?.endlessQuarantineReason
     }
 
     /// A row with the voting state of a node whose keys were to be read.
@@ -135,24 +146,32 @@ struct NodeRow: Encodable, Sendable {
     /// The node's voting state, as tables show it.
     var vote: String {
         if let problem { return problem }
+        if state == .quarantined, hasLostKeys, pauseMs == nil { return "paused" }
         guard let quarantineMs else { return "votes" }
         return "paused \(Duration.milliseconds(quarantineMs).countdown)"
     }
 
-    /// The lines that name the node's current primary and explain its pause. Empty for a plain node.
-    func failoverLines(width: Int) -> [String] {
+    /// The lines that name the node's current primary and explain its pause. Empty if there is neither.
+    func detailLines(width: Int) -> [String] {
+        let lines = primaryLines(width: width) + (pauseText.map { wrapped($0, width: width, after: "  paused   ") } ?? [])
+        return lines.isEmpty ? [] : [node] + lines
+    }
+
+    private var pauseText: String? {
+        guard let pauseCause else { return nil }
+        let time = pauseMs.map { "\(Duration.milliseconds($0).countdown) left" } ?? "for one quarantine after the next client connects"
+        return "\(time): \(pauseCause.explanation)\(hasLostKeys ? "; `redlock doctor` says how to skip the wait" : "")"
+    }
+
+    private func primaryLines(width: Int) -> [String] {
         guard let primary else { return [] }
         let term = epoch.map { "epoch \($0)" } ?? "run id \(runId?.prefix(8) ?? "")"
-        var lines = [node] + wrapped("\(primary), \(term)", width: width, after: "  primary  ")
+        var lines = wrapped("\(primary), \(term)", width: width, after: "  primary  ")
         if let slot { lines.append("  slot     \(slot)") }
         if lastFailover != nil {
             let heir = "the last one lost nothing, so this primary did not pause"
             let text = noHeirReason.map { "the last one paused this node, because \($0)" } ?? heir
             lines += wrapped(text, width: width, after: "  failover ")
-        }
-        if let pauseMs, let pauseCause {
-            let left = Duration.milliseconds(pauseMs).countdown
-            lines += wrapped("\(left) left: \(pauseCause.explanation)", width: width, after: "  paused   ")
         }
         return lines
     }
@@ -163,7 +182,7 @@ struct NodeRow: Encodable, Sendable {
         case nil: "not asked yet"
         case .unseen: "not read: \(reason ?? "")"
         case .unfit: "no vote: \(reason ?? "")"
-        case .quarantined where reason != nil: "paused: \(reason ?? "")"
+        case .quarantined where reason != nil && !hasLostKeys: "paused: \(reason ?? "")"
         case .unreachable: "unreachable: \(reason ?? "")"
         case .wrongType where type == LockSnapshot.State.jobRecordType: "the record of a periodic job, and not a lock"
         case .wrongType: "wrong type (\(type ?? "")): another program wrote this key"
@@ -173,16 +192,25 @@ struct NodeRow: Encodable, Sendable {
 }
 
 extension NodeRow {
-    /// Why a node that fails over grants no locks yet.
-    enum PauseCause: String, Encodable, Sendable {
-        case firstUse = "first_use"
-        case failover
+    /// Why a node grants no locks yet, unless the cause is only a restart quarantine.
+    enum PauseCause: Encodable, Hashable, Sendable {
+        case firstUse, failover
+        case keyLoss(KeyLoss.Cause)
+
+        func encode(to encoder: any Encoder) throws {
+            switch self {
+            case .firstUse: try "first_use".encode(to: encoder)
+            case .failover: try "failover".encode(to: encoder)
+            case .keyLoss(let cause): try cause.rawValue.encode(to: encoder)
+            }
+        }
 
         var explanation: String {
             switch self {
             case .firstUse:
                 "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
             case .failover: "it has failed over or restarted, and may lack locks that are still held"
+            case .keyLoss(let cause): cause.detail
             }
         }
     }
@@ -193,7 +221,9 @@ extension [NodeRow] {
     var remarks: [String] {
         filter { $0.state != .votes }.map { row in
             let isCountdown = row.problem == nil && row.quarantineMs != nil
-            return "\(NodeRow.label(of: row.node)): \(row.vote)\(isCountdown ? " more, and grants no lock until then" : "")"
+            let sentence = "\(NodeRow.label(of: row.node)): \(row.vote)\(isCountdown ? " more, and grants no lock until then" : "")"
+            guard isCountdown, case .keyLoss(let cause)? = row.pauseCause else { return sentence }
+            return "\(sentence), because it \(cause.event)"
         }
     }
 }

@@ -5,12 +5,28 @@ import RedlockNode
 /// The identity of a node's server and its remaining quarantine or pause, which decide whether its vote counts.
 struct NodeVotingStatus: Sendable, Hashable {
     let identity: ServerIdentity
-    /// The remaining restart quarantine or pause, or nil if the node's votes count.
+    /// The remaining restart quarantine or pause, or nil if none is under way.
     let quarantine: Duration?
     /// The primary and the term of a node that fails over. Nil for a plain node.
     var failover: FailoverStatus?
     /// What is left of the term's pause. Nil for a plain node, and once the pause is over.
     var pause: Duration?
+    /// The pause after an eviction or a flush. Its `timeLeft` is included in `quarantine`.
+    var keyLoss: KeyLossPause?
+
+    /// Whether the server has lost keys, and no client has recorded that yet. The next client starts the pause, but the loss may be
+    /// years old, so the commands that only read locks ignore it.
+    var hasUnrecordedLoss: Bool { keyLoss != nil && keyLoss?.timeLeft == nil }
+
+    /// Whether a client that connects now would count the node's votes.
+    var votesForClients: Bool { quarantine == nil && keyLoss == nil }
+
+    /// Which kind of pause `quarantine` is. A restart or a failover takes precedence, because it casts doubt on the stored keys too.
+    func pauseKind(in deployment: Deployment) -> LockSnapshot.PauseKind {
+        if pause != nil { return .failover }
+        let hasRestarted = failover == nil && deployment.quarantineLeft(of: identity) != nil
+        return keyLoss?.timeLeft == nil || hasRestarted ? .restart : .keyLoss
+    }
 
     /// Whether the node is paused although nothing shows an earlier term or primary, so that it may be new.
     var isFirstUse: Bool { pause != nil && failover?.isFirstTerm == true }
@@ -18,7 +34,7 @@ struct NodeVotingStatus: Sendable, Hashable {
     /// The explanation for the quarantine of a former replica, which only a restart or an operator can end. Otherwise
     /// nil.
     var endlessQuarantineReason: String? {
-        guard identity.wasReplica, failover == nil, quarantine != nil else { return nil }
+        guard identity.wasReplica, failover == nil, let quarantine, quarantine > LockVerdict.longestQuarantine else { return nil }
         return "was a replica and may have lost locks and fencing counters; \(NodeFault.formerReplicaAdvice)"
     }
 
@@ -29,7 +45,7 @@ struct NodeVotingStatus: Sendable, Hashable {
         return serverTime.map { min(uptime, ($0 - termStart).duration) }
     }
 
-    /// The status that was found when the connection was opened. No request is sent.
+    /// The status that the handshake and any later checks have found. No request is sent.
     static func read(from node: NodeClient) async throws(NodeFault) -> NodeVotingStatus {
         let now = BootClock.now()
         let lost = NodeFault(.notConnected, "closed the connection before it answered")
@@ -37,6 +53,7 @@ struct NodeVotingStatus: Sendable, Hashable {
             guard node.isUp, let identity = node.identity else { return .failure(node.fault ?? lost) }
             var status = NodeVotingStatus(identity: identity, quarantine: node.expectedQuarantineLeft(at: now)?.duration)
             status.failover = node.failoverStatus
+            status.keyLoss = node.keyLossPause(at: now)
             if let end = status.failover?.votesFrom, end > now { status.pause = status.quarantine }
             return .success(status)
         }.get()
@@ -59,7 +76,7 @@ struct NodeVotingStatus: Sendable, Hashable {
         identity.spelling = known.identity.spelling
         if identity.replicationID == known.identity.replicationID { identity.mark = known.identity.mark }
         let quarantines = [known.quarantine, deployment.quarantineLeft(of: identity)]
-        return NodeVotingStatus(identity: identity, quarantine: quarantines.compactMap(\.self).max())
+        return NodeVotingStatus(identity: identity, quarantine: quarantines.compactMap(\.self).max(), keyLoss: known.keyLoss)
     }
 
     /// For each node, why it is unfit to vote, including being the same server as an earlier node. Nil if it is fit or

@@ -125,6 +125,7 @@ struct WatchSampler {
         let searches = searches
         let span = min(interval / 2, .milliseconds(500))
         let deployment = nodes.deployment
+        nodes.checkForLostKeys()
         return await nodes.query { node, known throws(NodeFault) in
             let asked = BootClock.now()
             let status = try await NodeVotingStatus.read(again: node, after: known, deployment)

@@ -37,7 +37,7 @@ struct FailoverCommand: AsyncParsableCommand {
         ("move", "requires --kind cluster. Skipped if servers can't listen on \(RedisServer.secondHost), as on macOS"),
         ("resync", "requires --kind sentinel"),
         ("reshard", "requires --kind voters"),
-        ("flush", "works with every kind except voters. It violates an assumption, so a second holder right afterward isn't counted"),
+        ("flush", "works with every kind except voters"),
         (
             "stale-address",
             "requires --kind address, and runs only if you name it. The endpoint routes to the old primary for longer than --delay, "

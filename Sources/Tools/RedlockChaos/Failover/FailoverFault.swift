@@ -1,7 +1,6 @@
 import ArgumentParser
 import CommandOutput
 import RedisServers
-import RedlockHistory
 
 /// One way in which a node loses its primary or its data, or changes its primary.
 enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
@@ -48,9 +47,6 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
 
     /// Whether the primary dies without an heir, so that its node must pause.
     var killsPrimary: Bool { [.kill, .restart, .move, .resync].contains(self) }
-
-    /// The assumption whose violation excuses a second holder for a while, or nil if there must be none.
-    var breaks: Assumption? { self == .flush ? .foreignDelete : nil }
 
     /// What this machine lacks to cause the fault, or nil if the fault can run here.
     var missing: String? {

@@ -91,7 +91,7 @@ struct FailoverRun: RunStage {
         let end = ContinuousClock.now + plan.duration
         repeat {
             for fault in failover.faults {
-                guard await referee.wait(timeBeforeFault), try await survive(fault) else { return false }
+                guard await referee.wait(Self.calmTime), try await survive(fault) else { return false }
             }
         } while .now < end && plan.hasFaults
         screen.phase("calm")
@@ -108,16 +108,11 @@ struct FailoverRun: RunStage {
         return true
     }
 
-    /// How long to wait before the next fault, so that the last one does not excuse what this one causes.
-    private var timeBeforeFault: Duration {
-        log.faults.last?.breaks == nil ? Self.calmTime : RunResult.excuseTime(maxTTL: plan.maxTTL)
-    }
-
     /// Causes one fault, measures its pause and repairs it. Returns false if the run must end.
     private func survive(_ fault: FailoverFault) async throws -> Bool {
         let holder = fault.spares(failover.kind) ? try await WatchedHolder(of: "kept", on: node, in: plan) : nil
         let start = BootClock.now()
-        let number = log.begin(named: fault.rawValue, breaking: fault.breaks)
+        let number = log.begin(named: fault.rawValue)
         screen.say("\(fault.rawValue): \(fault.summary)")
         let injection = try await fault.inject(into: node, in: plan, log: log)
         log.describe(number, injection, injection.what)

@@ -26,28 +26,22 @@ extension FaultKind {
         }
     }
 
-    /// Configures some nodes as caches that evict keys. Memory is short only for moments, and in between the nodes
-    /// grant locks that they have evicted.
+    /// Memory is short only for moments, and in between the nodes would grant the locks that they have evicted.
     static let evict = FaultKind(
-        "evict", "makes some nodes run out of memory and evict locks (allkeys-lru), again and again", breaks: .foreignDelete
+        "evict", "makes some nodes run out of memory and evict locks, again and again", needs: [.caches], emptiesMajority: true
     ) { cluster, random in
-        let nodes = cluster.someNodes(&random)
+        let nodes = random.chance(2, in: 3) ? cluster.caches : [random.pick(cluster.caches)]
         let servers = nodes.map { cluster.fleet[$0] }
-        for server in servers { await server.operate("CONFIG", "SET", "maxmemory-policy", "allkeys-lru") }
-        let evictions = Injection.repeating("out of memory, evicting", every: random.between(50, 300), nodes: nodes) {
-            for maxmemory in ["1", "0"] {
+        return .repeating("out of memory, evicting", every: random.between(50, 300), nodes: nodes) {
+            for maxmemory in ["1", ChaosCluster.cacheSize] {
                 // The server evicts keys above the limit before it executes the next command.
                 await concurrently(servers) { await $0.operate("CONFIG", "SET", "maxmemory", maxmemory) }
             }
         }
-        return Injection(evictions.what, nodes: nodes) {
-            try await evictions.undo()
-            for server in servers { await server.operate("CONFIG", "SET", "maxmemory-policy", "noeviction") }
-        }
     }
 
     static let flushall = FaultKind(
-        "flushall", "FLUSHALL on some nodes, which deletes locks and fencing counters", breaks: .foreignDelete, span: 10...50
+        "flushall", "FLUSHALL on some nodes, which deletes locks and fencing counters", span: 10...50, emptiesMajority: true
     ) { cluster, random in
         let nodes = cluster.someNodes(&random)
         for node in nodes { await cluster.fleet[node].operate("FLUSHALL") }

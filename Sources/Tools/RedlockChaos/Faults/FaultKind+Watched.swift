@@ -48,10 +48,10 @@ extension FaultKind {
         try await cluster.expectLossTold(after: "DEL on all nodes") { key in
             for node in all { await cluster.fleet[node].operate("DEL", key) }
         }
-        try await cluster.expectLossTold(after: "FLUSHALL on a majority") { _ in
-            for node in majority { await cluster.fleet[node].operate("FLUSHALL") }
+        try await cluster.expectLossTold(after: "DEL on a majority") { key in
+            for node in majority { await cluster.fleet[node].operate("DEL", key) }
         }
-        return Injection("a lock deleted with DEL on all nodes, and then with FLUSHALL", nodes: majority)
+        return Injection("a lock deleted with DEL on all nodes, and then on a majority", nodes: majority)
     }
 
     /// Restarts a majority while the holder is partitioned from the nodes, so that only the quarantine protects the

@@ -9,7 +9,7 @@ import RedlockSimulation
 /// test its effect in `FaultKindTests` or `FaultProxyTests`.
 struct FaultKind: Sendable {
     /// A feature that the cluster must be started with before a fault can be injected.
-    enum Need: Sendable { case clocks, replicas, durability, unencryptedLinks }
+    enum Need: Sendable { case clocks, replicas, durability, unencryptedLinks, caches }
 
     let name: String
     let summary: String

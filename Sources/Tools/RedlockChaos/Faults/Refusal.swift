@@ -33,6 +33,7 @@ enum Refusal: Hashable, Sendable {
             // Only a server that is meant to save minds the failure.
             try await server.configure("save", "86400 1000000000")
         case .fullMemory:
+            try await server.configure("maxmemory-policy", "noeviction")
             try await server.configure("maxmemory", "1")
         case .busyScript:
             try await server.configure("lua-time-limit", "50")
@@ -53,6 +54,10 @@ enum Refusal: Hashable, Sendable {
             try await server.configure("save", "")
         case .fullMemory:
             try await server.configure("maxmemory", "0")
+            // A cache gets its limit and its policy back.
+            for line in server.options.extra where line.hasPrefix("maxmemory") {
+                try await server.perform(["CONFIG", "SET"] + line.split(separator: " ").map(String.init))
+            }
         case .busyScript:
             try await server.repeatCommand("SCRIPT", "KILL", until: "NOTBUSY")
             try await server.repeatCommand("CONFIG", "SET", "lua-time-limit", "5000", until: "OK")

@@ -21,6 +21,18 @@ struct ChaosCluster: RunStage {
     var copies: ServiceCopies?
     private let nodeClocks: NodeClocks?
 
+    /// The `maxmemory` of the `caches`, which the clients never fill.
+    static let cacheSize = "1gb"
+
+    /// The lines of redis.conf that let a bare majority of the nodes evict keys. The others keep testing the path for servers that can't.
+    ///
+    /// The policy applies from the start, because clients notice a change only with their periodic check. Only `allkeys-lru` also
+    /// evicts the marker in which clients record a loss.
+    private static func cacheSettings(of node: Int, among nodes: Int) -> [String] {
+        guard node <= nodes / 2 else { return [] }
+        return ["maxmemory \(cacheSize)", "maxmemory-policy \(node.isMultiple(of: 2) ? "volatile-lru" : "allkeys-lru")"]
+    }
+
     /// Starts all servers and the proxy; the clients come later.
     static func start(_ plan: RunPlan, log: RunLog, servers: RedisServer.Options = .init()) async throws -> ChaosCluster {
         let needs = plan.faults.reduce(into: Set<FaultKind.Need>()) { $0.formUnion($1.needs) }
@@ -31,9 +43,10 @@ struct ChaosCluster: RunStage {
         let certificate = isEncrypted ? try await CertificateAuthority().certificate(hosts: ["localhost"]) : nil
         let firstDurable = needs.contains(.durability) ? plan.nodes - max(plan.nodes / 2, 1) : plan.nodes
         let fleet = try await RedisFleet.start(
-            (0..<plan.nodes).map {
-                .init(
-                    tls: certificate, appendonly: $0 >= firstDurable, extra: servers.extra, variables: clocks?.variables($0) ?? [:],
+            (0..<plan.nodes).map { node in
+                let extra = servers.extra + (needs.contains(.caches) ? cacheSettings(of: node, among: plan.nodes) : [])
+                return .init(
+                    tls: certificate, appendonly: node >= firstDurable, extra: extra, variables: clocks?.variables(node) ?? [:],
                     program: servers.program)
             })
         let copied = needs.contains(.replicas) ? fleet.servers.prefix(plan.nodes / 2 + 1) : []
@@ -74,6 +87,8 @@ struct ChaosCluster: RunStage {
     var clients: Int { plan.clients }
     /// The most nodes that can be away while locks are still given.
     var minority: Int { (nodes - 1) / 2 }
+    /// The nodes that can evict keys.
+    var caches: [Int] { fleet.servers.indices.filter { fleet[$0].options.extra.contains("maxmemory \(Self.cacheSize)") } }
     /// The nodes that keep what they know on disk.
     var durableNodes: [Int] { fleet.servers.indices.filter { fleet[$0].options.appendonly } }
 

@@ -23,6 +23,11 @@ enum Impairments {
     /// Faults whose nodes certainly give no votes while they are in force.
     private static let stopping = names(.kill, .killDurable, .majority, .pause, .pauseLong)
 
+    /// Faults whose pause begins only when a client notices them.
+    private static let losingKeys = names(.evict, .flushall)
+    /// How long an idle client may need for that, which is the interval of its periodic check.
+    private static let timeToNoticeLoss = Nanoseconds.seconds(2)
+
     private static func names(_ kinds: FaultKind...) -> Set<String> { Set(kinds.map(\.name)) }
 
     static func settings(of plan: RunPlan) -> RunSettings {
@@ -45,6 +50,9 @@ enum Impairments {
             }
             // A refusal records its own times, which are a small part of the fault's.
             if refusals.contains(fault.kind) { return [] }
+            if losingKeys.contains(fault.kind) {
+                return impair(fault.nodes, .restarting, during: fault.from...(fault.until.map { $0 + timeToNoticeLoss } ?? .distantFuture))
+            }
             let nodes = ofAllNodes.contains(fault.kind) ? Array(0..<plan.nodes) : fault.nodes
             let doubts = impair(nodes, withoutRestart.contains(fault.kind) ? .degraded : .restarting, during: fault.interval)
             guard stopping.contains(fault.kind), let inForce = fault.inForce else { return doubts }

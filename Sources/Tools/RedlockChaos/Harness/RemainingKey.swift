@@ -1,5 +1,6 @@
 import CommandOutput
 import RedisServers
+import RedlockCore
 
 /// A lock or a permit that a node stores.
 struct RemainingKey: Sendable {
@@ -13,8 +14,8 @@ struct RemainingKey: Sendable {
         var found: [RemainingKey] = []
         for (index, (server, prefix)) in nodes.enumerated() {
             let names = try await server.cli("KEYS", "\(prefix)*").split(separator: "\n")
-            // A job's record and cooldown stay on purpose.
-            for name in names where !name.contains(ClientPlan.jobPrefix) {
+            // A job's record and cooldown stay on purpose, as does the marker that shows flushes.
+            for name in names where !name.contains(ClientPlan.jobPrefix) && !LockKey.isReserved(name.utf8) {
                 guard name.hasPrefix(prefix) else { throw ToolFailure("node \(index + 1) answered KEYS with \(name)") }
                 let token = try await server.cli("GET", String(name))
                 if token.isEmpty { continue }

@@ -36,7 +36,8 @@ struct ServicePlan: Sendable {
     }
 
     static func faultNames(for kind: FailoverPlan.Kind?) -> [String] {
-        let failovers = kind.map { FailoverFault.defaults(for: $0).filter { $0.breaks == nil && $0.missing == nil }.map(\.rawValue) }
+        // A flush checks a holder in the harness's own process, and not the service.
+        let failovers = kind.map { FailoverFault.defaults(for: $0).filter { $0 != .flush && $0.missing == nil }.map(\.rawValue) }
         return (failovers ?? plainFaults.map(\.name)) + copyFaults.map(\.name) + [FaultKind.holderPauseName, LateWrites.name]
     }
 
