@@ -121,7 +121,7 @@ let package = Package(
         .target(
             name: "CommandOutput", dependencies: ["RedlockCore", argumentParser], path: "Sources/Command/CommandOutput",
             swiftSettings: settings),
-        // The C code that `redlock run` executes between fork and exec.
+        // The C code of the processes that `redlock run` forks.
         .target(name: "CChild", path: "Sources/Command/CChild"),
         .executableTarget(
             name: "RedlockCLI",

@@ -1,9 +1,9 @@
-// Kills `redlock run` in the moment in which somebody tells the guard whom to end, preloaded into `redlock`. Linux only.
+// Kills `redlock run` in the moment in which it has forked its guard, preloaded into `redlock`. Linux only.
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 static pid_t redlock;
@@ -13,15 +13,12 @@ __attribute__((constructor)) static void remember(void) {
     if (strcmp(program_invocation_short_name, "redlock") == 0) redlock = getpid();
 }
 
-ssize_t write(int descriptor, const void *bytes, size_t count) {
-    const char *text = bytes;
-    size_t digits = 0;
-    while (digits < count && text[digits] >= '0' && text[digits] <= '9') digits++;
-    // The guard's first orders: a process group, and two flags.
-    const char flags[] = " 1 1\n";
-    if (redlock && digits > 0 && digits + strlen(flags) == count && memcmp(text + digits, flags, strlen(flags)) == 0) {
+pid_t fork(void) {
+    pid_t (*next)(void) = dlsym(RTLD_NEXT, "fork");
+    pid_t child = next();
+    if (child == 0 && redlock && getppid() == redlock) {
         kill(redlock, SIGKILL);
         while (getppid() == redlock) usleep(1000);
     }
-    return syscall(SYS_write, descriptor, bytes, count);
+    return child;
 }

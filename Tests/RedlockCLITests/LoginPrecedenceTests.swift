@@ -54,15 +54,36 @@ struct LoginPrecedenceTests {
         #expect(try nodes(below: file, [:]).map(\.tlsServerName) == ["a", "common"])
     }
 
-    @Test func `a user without a password is a warning, and no usage error`() async throws {
+    @Test func `a user without a password is a usage error, unless the nodes log in as that user`() async throws {
         var program = Program(nodes: [LoopbackServer.refusing], variables: ["REDLOCK_USER": "locks"])
-        let result = try await program("status")
-        #expect(result.status == 69 && result.errors.contains("REDLOCK_USER is ignored without REDLOCK_PASSWORD"), "\(result)")
+        for result in [try await program("status"), try await program("run", "x", "-q", "--", "true")] {
+            #expect(result.status == 64 && result.errors.contains("REDLOCK_USER is set without REDLOCK_PASSWORD"), "\(result)")
+        }
+        #expect(try await program("status", "--node", LoopbackServer.refusing.replacing("://", with: "://locks:s3cret@")).status == 69)
         program.variables["REDLOCK_PASSWORD"] = "s3cret"
-        #expect(try await !program("status").errors.contains("ignored"))
+        #expect(try await program("status").status == 69)
     }
 
-    @Test func `a prefix that is lost with the default file stays lost, with a warning`() async throws {
+    @Test(arguments: [
+        ("{nodes: ['redis://a'], prefix: p}", "redis://a", true), ("{nodes: ['redis://a'], drift: 0.1}", "redis://10.0.0.1", true),
+        ("{nodes: ['redis+sentinel://a,b,c/m'], max-ttl: 5s}", "redis+sentinel://c,d,e/m", true),
+        ("{nodes: ['redis://a'], max-ttl: 60s}", "redis://a", false), ("{nodes: ['redis://a'], prefix: p}", "redis://b", false),
+        ("{nodes: ['redis://a'], prefix: p}", "redis://a:7000", false),
+    ])
+    func `a replaced file refuses a run only if that loses a setting on the same servers`(file: String, url: String, isRefused: Bool)
+        async throws
+    {
+        try await withTemporaryFolder { folder in
+            let path = folder.appending(path: "default.yaml")
+            try Data(file.utf8).write(to: path)
+            var settings = Settings()
+            try settings.setNodes([url], from: "--node")
+            let replaced = ReplacedFile(ConfigurationReader(path: path.path, environment: [:]).outline(), in: [:])
+            #expect((replaced.error(for: settings) != nil) == isRefused)
+        }
+    }
+
+    @Test func `a prefix that is lost with the default file is a warning, and refuses a run`() async throws {
         try await withTemporaryFolder { folder in
             let replaced = folder.appending(path: "default.yaml")
             let chosen = folder.appending(path: "chosen.yaml")
@@ -73,7 +94,7 @@ struct LoginPrecedenceTests {
             let key: String? = lost["locks.0.key"]
             #expect(key == "x" && lost.errors.contains("set prefix in both files"), "\(lost)")
             let quiet = try await program("run", "x", "-nq", "--wait-for-nodes", "0s", "--config", chosen.path, "--", "true")
-            #expect(quiet.status == 75 && !quiet.errors.contains("REDLOCK_CONFIG"), "\(quiet)")
+            #expect(quiet.status == 64 && quiet.errors.contains("set prefix in both files"), "\(quiet)")
             #expect(try await !program("inspect", "x", "--config", chosen.path, "--prefix", "own:").errors.contains("REDLOCK_CONFIG"))
         }
     }

@@ -29,9 +29,11 @@ struct LostSettingsTests {
         Case(removed: "REDLOCK_PREFIX", defaultFile: "nodes: [redis://a]\nprefix: own", file: nil, lost: "REDLOCK_PREFIX"),
         Case(removed: "REDLOCK_NODES", defaultFile: "nodes: [redis://a]", file: nil, lost: "REDLOCK_NODES"),
         Case(removed: "REDLOCK_PASSWORD", defaultFile: "nodes: [redis://a]\npassword-env: SECRET", file: nil, lost: "REDLOCK_PASSWORD"),
-        Case(removed: "REDLOCK_CONFIG:nodes REDLOCK_CONFIG:prefix", variables: nodes, file: nil, lost: "REDLOCK_CONFIG (prefix)"),
+        Case(removed: "REDLOCK_CONFIG:nodes REDLOCK_CONFIG:scripts", variables: nodes, file: nil, lost: "REDLOCK_CONFIG (scripts)"),
+        Case(removed: "REDLOCK_PREFIX:set", lost: "REDLOCK_PREFIX"),
+        Case(removed: "REDLOCK_PREFIX:set", defaultFile: "nodes: [redis://a]\nprefix: own", file: nil, lost: nil),
         Case(removed: "REDLOCK_CONFIG:nodes", variables: nodes, file: nil, lost: nil),
-        Case(removed: "REDLOCK_CONFIG:prefix", lost: nil),
+        Case(removed: "REDLOCK_CONFIG:scripts", lost: nil),
         Case(removed: "REDLOCK_FAILOVER", lost: "REDLOCK_FAILOVER"),
         Case(removed: "REDLOCK_FAILOVER", file: "nodes: ['redis://a?failover=5s', 'redis+sentinel://b,c,d/m']", lost: nil),
         Case(removed: "REDLOCK_PASSWORD REDLOCK_SENTINEL_PASSWORD REDLOCK_TLS_CA", lost: "REDLOCK_PASSWORD"),
@@ -64,27 +66,76 @@ struct LostSettingsTests {
         }
     }
 
-    @Test func `an inner command warns even if it is quiet, through any number of runs`() async throws {
+    @Test func `an inner run refuses to use a default, through any number of runs`() async throws {
         try await withScripts { program in
-            let warning = "redlock: warning: this command runs without REDLOCK_PREFIX, \(LostSettings.explanation)\n"
+            let refusal = "redlock: an outer `redlock run` has set prefix, and this run would use the default; add --pass-nodes"
             let outer = "REDLOCK_PREFIX=shop: $R run a -q"
             let inner = "$R run c -q --node $URL -- true"
             let scripts = [
-                ("\(outer) -- \(inner)", warning),
-                ("\(outer) -- $R list --node $URL", warning),
+                ("\(outer) -- \(inner)", refusal),
+                ("$R run a -q --prefix shop: -- \(inner)", refusal),
+                (#"echo 'prefix: shop' >"$D/file"; $R run a -q --config "$D/file" -- \#(inner)"#, refusal),
+                ("$R run a -q --max-ttl 9s -- \(inner)", refusal.replacing("prefix", with: "max-ttl")),
+                ("$R run a -q --max-ttl 60s -- \(inner)", ""),
                 ("\(outer) --pass-nodes -- \(inner)", ""),
                 ("\(outer) -- \(inner.replacing("-q", with: "-q --prefix shop:"))", ""),
-                ("\(outer) -- $R run b -q --node $URL --prefix shop: -- \(inner)", warning),
-                ("\(outer) -- $R run b -q --node $URL --prefix shop: --pass-nodes -- \(inner)", warning),
-                ("\(outer) --pass-nodes -- $R run b -q -- \(inner)", warning),
+                ("\(outer) -- env REDLOCK_PREFIX= \(inner)", ""),
+                ("\(outer) -- $R run b -q --node $URL --prefix shop: -- \(inner)", refusal),
+                ("\(outer) -- $R run b -q --node $URL --prefix shop: --pass-nodes -- \(inner)", ""),
+                ("\(outer) --pass-nodes -- $R run b -q -- \(inner)", refusal),
                 ("\(outer) -- env REDLOCK_PREFIX=shop: $R run b -q --node $URL --pass-nodes -- \(inner)", ""),
                 ("REDLOCK_PREFIX= $R run a -q -- \(inner)", ""),
             ]
             for (script, errors) in scripts {
                 let result = try await program.shell(script)
-                #expect(result.status == 0 && result.errors == errors, "\(script): \(result)")
+                let isRight = errors.isEmpty ? result.status == 0 && result.errors.isEmpty : result.status == 64
+                #expect(isRight && result.errors.hasPrefix(errors), "\(script): \(result)")
             }
+            let list = try await program.shell("\(outer) -- $R list --node $URL")
+            let warning = "redlock: warning: this command runs without REDLOCK_PREFIX, \(LostSettings.explanation)\n"
+            #expect(list.status == 0 && list.errors == warning, "\(list)")
         }
+    }
+
+    /// The inner run finds the lock held only if it has the same server and prefix. It starts in another folder.
+    @Test func `--pass-nodes passes on the settings from every source`() async throws {
+        try await withScripts { program in
+            let files = #"cd "$D"; printf 'nodes: ["%s"]\nprefix: filed' $URL >file; echo "nodes: ['$URL']" >other"#
+            let wrong = "REDLOCK_NODES=\(LoopbackServer.refusing) REDLOCK_PREFIX=wrong"
+            let outers = [
+                "\(wrong) $R run x --node $URL --prefix 'a #b'", "\(wrong) $R run x --config file", "REDLOCK_CONFIG=file $R run x",
+                "$R run x --config file --prefix ''", "cat file | \(wrong) $R run x --config /dev/stdin",
+            ]
+            for outer in outers {
+                let result = try await program.shell("\(files); \(outer) --pass-nodes -- sh -c 'cd /; $R run x -nq -E 7 -- true'")
+                #expect(result.status == 7, "\(outer): \(result)")
+            }
+            let replacing = try await program.shell("cd $D; $R run x --config file --pass-nodes -- $R run x -q --config other -- true")
+            #expect(replacing.status == 64, "\(replacing)")
+        }
+    }
+
+    @Test func `the login of the outer run's file wins over a variable in the inner run too`() throws {
+        let environment = ["REDLOCK_USER": "stale", "REDLOCK_PASSWORD": "stale", "SECRET": "s3cret"]
+        var settings = Settings()
+        try settings.read(environment: environment)
+        let file = ConfigurationReader(path: #filePath, environment: environment)
+        settings.file = file
+        try file.read("nodes: [redis://a]\npassword-env: SECRET", into: &settings)
+        let changes = try PassedSettings(settings: settings, environment: environment).passing()
+        #expect(changes["REDLOCK_USER"] == .some(nil) && changes["REDLOCK_PASSWORD"] == "s3cret")
+    }
+
+    @Test(arguments: [
+        ("PREFIX", "shop:   # as in the service", true), ("PREFIX", #""shop:" #"old""#, true), ("PREFIX", "# none", true),
+        ("USER", "locks # ours", true), ("NODES", "redis://a #redis://:s3cret@b", true), ("CONFIG", "/etc/file # ours", true),
+        ("PREFIX", "shop#1:", false), ("PREFIX", "'shop #1:'", false), ("PASSWORD", "a # b", false), ("HOLDER_NAME", "worker #3", false),
+    ])
+    func `a comment in a variable is an error`(name: String, value: String, isRefused: Bool) {
+        var settings = Settings()
+        var message: String?
+        do { try settings.read(environment: ["REDLOCK_\(name)": value]) } catch { message = "\(error)" }
+        #expect(message == (isRefused ? "REDLOCK_\(name) has a comment in its value; move the comment to a line of its own" : nil))
     }
 
     @Test func `the command learns the names of variables and keys, and no value`() async throws {
@@ -92,9 +143,9 @@ struct LostSettingsTests {
             let file = #"printf 'prefix: shop\nlanes: 2\nsentinel: {password-env: SECRET}' >"$D/file""#
             let outer = #"SECRET=s3cret REDLOCK_CONFIG="$D/file" $R run a -q --"#
             let names = try await program.shell("\(file); \(outer) printenv _REDLOCK_REMOVED")
-            #expect(names.output == "REDLOCK_CONFIG:prefix REDLOCK_CONFIG:sentinel.password REDLOCK_NODES SECRET\n", "\(names)")
+            #expect(names.output == "REDLOCK_CONFIG:sentinel.password REDLOCK_NODES REDLOCK_PREFIX:set SECRET\n", "\(names)")
             let lostFile = try await program.shell("\(outer) $R run b -q --node $URL -- true")
-            #expect(lostFile.status == 0 && lostFile.errors.contains("without REDLOCK_CONFIG (prefix), which"), "\(lostFile)")
+            #expect(lostFile.status == 64 && lostFile.errors.contains("has set prefix"), "\(lostFile)")
             let lostPassword = try await program.shell(#"\#(outer) $R run b -q --node $URL --config "$D/file" -- true"#)
             #expect(lostPassword.status == 64, "\(lostPassword)")
             #expect(lostPassword.errors.hasSuffix("password-env names SECRET, \(LostSettings.explanation)\n"), "\(lostPassword)")

@@ -7,16 +7,12 @@ extension EndToEnd {
     /// How the guard ends a command, and how it ends itself. `RunSupervisorMatrixTests` checks that no step escapes it.
     @Suite("The guard of redlock run", .takesTurns, .timeLimit(.minutes(3)))
     struct RunGuardTests {
-        /// The command prefixes that give the guard a shell, and none.
-        private static let prefixes = Machine.canHideShell ? ["", Machine.withoutShell] : [""]
         private static let idle = "echo $$ >steps; while :; do sleep 0.02; done"
 
         /// Runs `job` with a grace that outlasts the test, and calls `body` once the script `step` has started.
-        private func running(_ job: String, step: String, prefix: String = "", _ body: (SupervisedRun, pid_t) async throws -> Void)
-            async throws
-        {
+        private func running(_ job: String, step: String, _ body: (SupervisedRun, pid_t) async throws -> Void) async throws {
             try await withRedisServer { server in
-                let line = "exec \(prefix) ./redlock run x --max-ttl 200s --ttl 200s --grace 90s -- bash job"
+                let line = "exec ./redlock run x --max-ttl 200s --ttl 200s --grace 90s -- bash job"
                 try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: ["job": job, "step": step]) { run in
                     let step = try await run.pid(in: "steps")
                     defer { if (try? ProcessTable.hasGroup(step)) == true { kill(-step, SIGKILL) } }
@@ -26,15 +22,14 @@ extension EndToEnd {
         }
 
         /// The script survives SIGINT. At the guard's SIGTERM it takes its time, as a supervisor does with its workers.
-        @Test(arguments: prefixes)
-        func `a step gets SIGTERM once, after the command has ended`(prefix: String) async throws {
+        @Test func `a step gets SIGTERM once, after the command has ended`() async throws {
             let job = """
                 trap 'echo asked >>log' INT; trap 'sleep 0.3; echo supervised >>log; exit' TERM
                 set -m; bash step & set +m
                 while :; do sleep 0.02; done
                 """
             let step = "trap 'echo TERM >>log; sleep 0.3 && echo tidied >>log; exit' TERM; " + Self.idle
-            try await running(job, step: step, prefix: prefix) { run, step in
+            try await running(job, step: step) { run, step in
                 run.signal(SIGINT)
                 try await run.wait(in: "log")
                 run.signal(SIGKILL)
@@ -43,10 +38,9 @@ extension EndToEnd {
             }
         }
 
-        @Test(arguments: prefixes)
-        func `a step that is cleaning up gets no second SIGTERM`(prefix: String) async throws {
+        @Test func `a step that is cleaning up gets no second SIGTERM`() async throws {
             let step = "trap 'echo TERM >>log' TERM; trap 'echo tidied >>log; exit' USR1; " + Self.idle
-            try await running("set -m; bash step & wait", step: step, prefix: prefix) { run, step in
+            try await running("set -m; bash step & wait", step: step) { run, step in
                 run.signal(SIGTERM)
                 try await run.wait(in: "log")
                 try await eventually("an idle redlock") { try ProcessTable.descendants(of: getpid())[run.process.pid] == "S" }
@@ -66,6 +60,14 @@ extension EndToEnd {
                 #expect(await run.process.waitUntilGone(seconds: 60))
                 #expect(run.process.exitCode == 3)
                 #expect(!ProcessTable.contains(commandGuard))
+            }
+        }
+
+        @Test func `a signal for the command's parent reaches the run`() async throws {
+            try await running("trap 'exit 3' USR1; . ./step", step: Self.idle) { run, _ in
+                kill(try await run.commandGuard(), SIGUSR1)
+                #expect(await run.process.waitUntilGone(seconds: 60))
+                #expect(run.process.exitCode == 3)
             }
         }
 
@@ -90,15 +92,15 @@ extension EndToEnd {
         }
 
         /// One step ends before `redlock` is killed, and one after that. Strangers get both numbers, while the script keeps the guard busy.
-        @Test(.enabled(if: Machine.canChoosePids, "needs unshare(1), and the right to choose process IDs"), arguments: prefixes)
-        func `groups that reuse the numbers of steps get no signal`(prefix: String) async throws {
+        @Test(.enabled(if: Machine.canChoosePids, "needs unshare(1), and the right to choose process IDs"))
+        func `groups that reuse the numbers of steps get no signal`() async throws {
             let files = [
                 "job": """
                 trap 'echo asked >>log' TERM; set -m; sleep 60 & early=$!; sleep 60 & set +m; echo $$ $early $! >pids
                 mkfifo idle; while :; do read -r -t 0.02 <>idle; done
                 """,
                 "driver": """
-                \(prefix) ./redlock run x --grace 3s -- bash job & run=$!
+                ./redlock run x --grace 3s -- bash job & run=$!
                 until read -r command early late <pids; do sleep 0.01; done
                 kill $run
                 until [ -s log ]; do sleep 0.01; done

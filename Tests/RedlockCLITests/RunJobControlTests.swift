@@ -9,6 +9,8 @@ extension EndToEnd {
         "redlock run under a shell with job control", .takesTurns, .timeLimit(.minutes(3)),
         .enabled(if: Machine.hasTerminals, "needs script(1) of util-linux"))
     struct RunJobControlTests {
+        private let noteRun = InteractiveShell.noteRun
+
         private func typing(_ line: String, files: [String: String], _ body: (InteractiveShell) async throws -> Void) async throws {
             try await withRedisServer { server in
                 try await InteractiveShell.with(Program(trusting: [server.url]), files: files) { shell in
@@ -53,7 +55,7 @@ extension EndToEnd {
         /// Bash sends no SIGCONT with `fg`, because `redlock` is running.
         @Test func `a pager that was stopped in the background works after fg`() async throws {
             let files = ["pager": "echo $$ >pagers; read -r key </dev/tty; echo $key >key; cat >/dev/null"]
-            let job = "echo $PPID >run; until [ -f over ]; do sleep 0.05; done; seq 100000"
+            let job = "\(noteRun); until [ -f over ]; do sleep 0.05; done; seq 100000"
             try await typing("./redlock run x -- sh -c '\(job)' | (until [ -s run ]; do sleep 0.05; done; exec sh pager) &", files: files) {
                 shell in
                 let pager = try await shell.pid(in: "pagers")
@@ -69,7 +71,7 @@ extension EndToEnd {
 
         @Test(arguments: [false, true])
         func `the command of a killed run gets a grace only if the run was not suspended`(isSuspended: Bool) async throws {
-            let job = "trap '' HUP; trap 'sleep 0.5; echo tidied >log; exit' TERM; echo $PPID >run; echo $$ >script; sleep 99 & wait"
+            let job = "trap '' HUP; trap 'sleep 0.5; echo tidied >log; exit' TERM; \(noteRun); echo $$ >script; sleep 99 & wait"
             try await typing("./redlock run x -- bash job", files: ["job": job]) { shell in
                 let script = try await shell.pid(in: "script")
                 try shell.type("\u{1A}")
@@ -86,7 +88,7 @@ extension EndToEnd {
         }
 
         @Test func `a step ends at a hang-up that only its script gets, and catches`() async throws {
-            let job = "trap 'exit 1' HUP; echo $PPID >run; timeout 99 sh -c 'echo $$ >step; exec sleep 99' & wait"
+            let job = "trap 'exit 1' HUP; \(noteRun); timeout 99 sh -c 'echo $$ >step; exec sleep 99' & wait"
             try await typing("exec sh -c './redlock run x -- bash job; true'", files: ["job": job]) { shell in
                 let step = try await shell.pid(in: "step")
                 let run = try await shell.pid(in: "run")
@@ -96,26 +98,54 @@ extension EndToEnd {
             }
         }
 
+        /// The background job finishes only if it is left alone.
+        private static let background = "echo $$ >left; until [ -f over ]; do sleep 0.05; done; echo done >log"
+
         @Test(arguments: [0, 1])
-        func `after a hang-up that the caller ignores, what a command leaves behind lives on if it succeeds`(status: Int) async throws {
-            let job = "read -r go; echo $PPID >run; sleep 99 & echo $! >left; while [ -t 0 ]; do sleep 0.05; done; exit \(status)"
-            try await typing(#"exec sh -c "trap '' HUP; ./redlock run x -- bash job; true""#, files: ["job": job]) { shell in
+        func `after a hang-up that the caller ignores, a command's background job goes on if it succeeds`(status: Int) async throws {
+            let job = "read -r go; \(noteRun); sh background & while [ -t 0 ]; do sleep 0.05; done; exit \(status)"
+            let line = #"exec sh -c "trap '' HUP; ./redlock run x -- bash job 2>errors; true""#
+            try await typing(line, files: ["job": job, "background": Self.background]) { shell in
                 try shell.type("go\n")
                 let left = try await shell.pid(in: "left")
                 let run = try await shell.pid(in: "run")
                 shell.hangUp()
-                try await eventually("the end of the run") { try ProcessTable.alive(among: [run]).isEmpty }
-                #expect(try ProcessTable.alive(among: [left]) == (status == 0 ? [left] : []))
+                if status == 0 {
+                    try await shell.wait(for: "keeping the lock", in: "errors")
+                    try shell.create("over")
+                }
+                try await eventually("the end of the run") { try ProcessTable.alive(among: [run, left]).isEmpty }
+                #expect(shell["log"] == (status == 0 ? "done\n" : ""))
             }
         }
 
-        @Test func `what a command leaves behind lives on if it succeeds after SIGQUIT`() async throws {
-            let job = "read -r go; trap 'exit 0' QUIT; sh -c 'echo $$ >left; exec sleep 99' & wait"
-            try await typing("./redlock run x -- bash job; echo $? >status\ngo", files: ["job": job]) { shell in
-                let left = try await shell.pid(in: "left")
+        @Test func `a command's background job goes on if it succeeds after SIGQUIT`() async throws {
+            let files = ["job": "read -r go; trap 'exit 0' QUIT; sh background & wait", "background": Self.background]
+            try await typing("./redlock run x -- bash job; echo $? >status\ngo", files: files) { shell in
+                _ = try await shell.pid(in: "left")
                 try shell.type("\u{1C}")
+                try await shell.wait(for: "keeping the lock", in: "screen")
+                try shell.create("over")
                 try await shell.wait(for: "\n", in: "status")
-                #expect(try shell["status"] == "0\n" && ProcessTable.alive(among: [left]) == [left])
+                #expect(shell["status"] == "0\n" && shell["log"] == "done\n")
+            }
+        }
+
+        @Test func `Ctrl-C ends the wait for a background job, and that job`() async throws {
+            try await typing("./redlock run x -- sh -c 'sh background &'", files: ["background": Self.background]) { shell in
+                let left = try await shell.pid(in: "left")
+                try await shell.wait(for: "keeping the lock", in: "screen")
+                try shell.type("\u{3}")
+                try await eventually("the end of the job") { try ProcessTable.alive(among: [left]).isEmpty }
+            }
+        }
+
+        @Test func `a background job that asks after the command's exit does not keep the lock`() async throws {
+            let files = ["job": "(until [ -f over ]; do sleep 0.05; done; read -r answer </dev/tty) &"]
+            try await typing("./redlock run x -- sh job; echo $? >status", files: files) { shell in
+                try await shell.wait(for: "keeping the lock", in: "screen")
+                try shell.create("over")
+                try await shell.wait(for: "0\n", in: "status")
             }
         }
 
@@ -144,7 +174,7 @@ extension EndToEnd {
         }
 
         @Test func `the nohup job of a locked shell lives on if redlock is killed after Ctrl-C`() async throws {
-            let files = ["profile": "PS1='locked> '; echo $PPID >run", "server": "echo $$ >servers; exec sleep 99"]
+            let files = ["profile": "PS1='locked> '; \(noteRun)", "server": "echo $$ >servers; exec sleep 99"]
             try await typing("./redlock run x --grace 100ms -- bash --rcfile profile", files: files) { shell in
                 try await shell.wait(for: "locked> ", in: "screen")
                 try shell.type("nohup sh server >/dev/null 2>&1 & sleep 99 & disown; echo $! >other\n")
@@ -176,7 +206,7 @@ extension EndToEnd {
         }
 
         @Test func `a script's step that ignores SIGHUP ends if redlock is killed after Ctrl-C`() async throws {
-            let job = "trap '' HUP; trap 'echo heard >log' INT; echo $PPID >run; read -r go; set -m; sh step & while :; do wait; done"
+            let job = "trap '' HUP; trap 'echo heard >log' INT; \(noteRun); read -r go; set -m; sh step & while :; do wait; done"
             let files = ["job": job, "step": "echo $$ >steps; exec sleep 99"]
             try await typing("./redlock run x --grace 100ms -- bash job\ngo", files: files) { shell in
                 let step = try await shell.pid(in: "steps")
@@ -212,7 +242,7 @@ extension EndToEnd {
         func `the modes of a killed command are restored, unless the shell has taken the terminal`(isCallerKilled: Bool) async throws {
             let files = [
                 "caller": "echo $$ >callers; ./redlock run x -- sh job; true",
-                "job": "echo $PPID >run; stty tostop; echo $$ >script; exec sleep 99",
+                "job": "\(noteRun); stty tostop; echo $$ >script; exec sleep 99",
                 "later": "stty tostop; kill -KILL $(cat script); while ps -o stat= -p $(cat run) | grep -qv Z; do sleep 0.05; done",
             ]
             try await typing("bash caller; bash later; stty -a >modes", files: files) { shell in
@@ -230,7 +260,7 @@ extension EndToEnd {
 
         /// The listener ignores SIGTERM, so the run would wait for it through the grace, which is longer than this test's patience.
         @Test func `the listener is no step, even after a signal that the command survives`() async throws {
-            let job = "trap 'echo got >log' USR1; echo $PPID >run; while :; do sleep 0.05; done"
+            let job = "trap 'echo got >log' USR1; \(noteRun); while :; do sleep 0.05; done"
             try await typing("./redlock run x --max-ttl 200s --ttl 200s --grace 90s -- bash job", files: ["job": job]) { shell in
                 let run = try await shell.pid(in: "run")
                 kill(run, SIGUSR1)

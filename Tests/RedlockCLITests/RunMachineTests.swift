@@ -24,11 +24,15 @@ struct RunMachineTests {
     private static let second = Duration.seconds(1)
     private static let askToEnd: [RunMachine.Effect] = [.signalGroup(SIGTERM), .signalGroup(SIGCONT)]
     private static let endWithinGrace: [RunMachine.Effect] = [.armGrace(second)] + askToEnd + [.announceLoss]
-    private static let clear: [RunMachine.Effect] = [.armGrace(.seconds(2)), .watchGroup]
+    private static let clear: [RunMachine.Effect] = [.armGrace(.seconds(2)), .watchWork]
 
     private static let shell = RunMachine.Event.childExamined(isInteractiveShell: true)
     private static let script = RunMachine.Event.childExamined(isInteractiveShell: false)
-    private static let clearExceptNohupJobs: [RunMachine.Effect] = [.armGrace(.seconds(2)), .spareNohupJobs, .watchGroup]
+    private static let claimAndClear: [RunMachine.Effect] = [.armGrace(.seconds(2)), .claimWork, .watchWork]
+    private static let claimAndAsk: [RunMachine.Effect] = [.armGrace(.seconds(2)), .claimWork] + askToEnd + [.watchWork]
+    private static let killLeftovers: [RunMachine.Effect] = [.armGrace(RunMachine.killTimeout), .signalGroup(SIGKILL), .watchWork]
+    private static let exited = RunMachine.Event.childEnded(.status(3), lockIsValid: true)
+    private static let gone = RunMachine.Event.workGone(lockIsValid: true)
 
     private static let grantTerminal: [RunMachine.Effect] = [.giveTerminal, .signalGroup(SIGCONT)]
 
@@ -68,16 +72,31 @@ struct RunMachineTests {
             members(stoppedBy: SIGTTIN, lockIsValid: false), gives: []),
     ]
 
-    private static let scenarios = [
-        Scenario("the command's exit status is passed on", .childEnded(.status(3), lockIsValid: true), gives: [.finish(.status(3))]),
+    private static let scenariosAfterExit = [
+        Scenario("the lock is kept for background work", exited, gives: [.awaitBackgroundWork]),
+        Scenario("the command's exit status is passed on", exited, gone, gives: [.finish(.status(3))]),
         Scenario(
-            "an exit after the lock expired gives status 70", .childEnded(.status(0), lockIsValid: false),
+            "an exit after the lock expired kills the rest", .childEnded(.status(0), lockIsValid: false),
+            gives: killLeftovers + [.announceLateEnd]),
+        Scenario(
+            "an exit after the lock expired gives status 70", .childEnded(.status(0), lockIsValid: false), gone,
+            gives: [.finish(.status(70))]),
+        Scenario(
+            "background work that outlasts the lock gives status 70", exited, .workGone(lockIsValid: false),
             gives: [.announceLateEnd, .finish(.status(70))]),
+        Scenario("a signal ends background work", exited, .signalled(SIGINT), gives: [.armGrace(.seconds(2))] + askToEnd + [.watchWork]),
+        Scenario("work that a signal has ended is no success", exited, .signalled(SIGINT), gone, gives: [.finish(.signal(SIGINT))]),
+        Scenario("Ctrl-Z stops background work", exited, .signalled(SIGTSTP), gives: [.signalGroup(SIGTSTP), .stopAll]),
+        Scenario("the time limit includes background work", exited, .timeOver(grace: second), gone, gives: [.finish(.status(70))]),
+        Scenario("a loss kills background work", exited, .lost(grace: .zero), gives: killLeftovers + [.announceLoss]),
+        Scenario("the guard's death kills background work", exited, .guardDied, gives: killLeftovers + [.announceLoss]),
+    ]
 
+    private static let scenarios = [
         Scenario("a signal is passed on", .signalled(SIGUSR1), gives: [.signalGroup(SIGUSR1)]),
         Scenario("after a signal the lock is held", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), gives: clear),
         Scenario(
-            "the run finishes when the process group is empty", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), .groupGone,
+            "the run finishes when the process group is empty", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), .workGone(lockIsValid: true),
             gives: [.finish(.status(9))]),
         Scenario(
             "remaining descendants are killed after the grace", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), .graceOver,
@@ -86,39 +105,29 @@ struct RunMachineTests {
             "the lock is not released if processes survive SIGKILL", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true),
             .graceOver, .graceOver,
             gives: [.letLockExpire, .finish(.status(9))]),
+        Scenario("Ctrl-C claims the work at once", .interruptHeard, gives: [.claimWork]),
         Scenario(
-            "a command that could not be examined keeps its nohup jobs after Ctrl-C", .interrupted,
-            .childEnded(.status(1), lockIsValid: true), gives: clearExceptNohupJobs),
+            "a script reports the Ctrl-C of a step", .started(isInteractive: true), .childEnded(.status(130), lockIsValid: true),
+            gives: claimAndAsk),
         Scenario(
-            "a shell keeps its nohup jobs, although it began like a script", script, shell, .interrupted,
-            .childEnded(.status(1), lockIsValid: true), gives: clearExceptNohupJobs),
-        Scenario("a script keeps no nohup job", script, .interrupted, .childEnded(.status(1), lockIsValid: true), gives: clear),
+            "Ctrl-C has killed the command", .interruptHeard, .interrupted, .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
+        Scenario("Ctrl-C reached the whole group", .childEnded(.signal(SIGINT), lockIsValid: true), gives: claimAndClear),
+        Scenario("SIGKILL hit the command alone", .childEnded(.signal(SIGKILL), lockIsValid: true), gives: claimAndAsk),
         Scenario(
-            "a script that has replaced a shell keeps no nohup job", shell, .interruptHeard, script, .interrupted,
-            .childEnded(.status(1), lockIsValid: true), gives: clear),
-        Scenario(
-            "a script that reports the Ctrl-C of a step keeps no nohup job", .started(isInteractive: true), script,
-            .childEnded(.status(130), lockIsValid: true), gives: [.armGrace(.seconds(2))] + askToEnd + [.watchGroup]),
-        Scenario("Ctrl-C has killed the command", .interrupted, .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
-        Scenario(
-            "a shell that was also asked to end keeps no nohup job", shell, .signalled(SIGTERM), .interrupted,
-            .childEnded(.status(1), lockIsValid: true), gives: clear),
-        Scenario("Ctrl-C reached the whole group", .childEnded(.signal(SIGINT), lockIsValid: true), gives: clear),
-        Scenario(
-            "SIGKILL hit the command alone", .childEnded(.signal(SIGKILL), lockIsValid: true),
-            gives: [.armGrace(.seconds(2))] + askToEnd + [.watchGroup]),
+            "SIGKILL hit a command that had survived SIGHUP", .signalled(SIGHUP), .childEnded(.signal(SIGKILL), lockIsValid: true),
+            gives: claimAndClear),
         Scenario(
             "without the lock, the descendants of a killed command are not resumed", .childEnded(.signal(SIGKILL), lockIsValid: false),
-            gives: [.armGrace(RunMachine.killTimeout), .signalGroup(SIGKILL), .watchGroup, .announceLateEnd]),
+            gives: [.armGrace(RunMachine.killTimeout), .claimWork, .signalGroup(SIGKILL), .watchWork, .announceLateEnd]),
 
         Scenario("a loss is SIGTERM and the grace", .lost(grace: second), gives: endWithinGrace),
         Scenario("Ctrl-Z is ignored during the grace", .lost(grace: second), .signalled(SIGTSTP), gives: []),
         Scenario("SIGKILL follows the grace", .lost(grace: second), .graceOver, gives: [.signalGroup(SIGKILL)]),
         Scenario(
-            "a loss always gives status 70", .lost(grace: second), .graceOver, .childEnded(.status(0), lockIsValid: false), .groupGone,
+            "a loss always gives status 70", .lost(grace: second), .graceOver, .childEnded(.status(0), lockIsValid: false), .workGone(lockIsValid: true),
             gives: [.finish(.status(70))]),
         Scenario(
-            "descendants share the command's grace", .lost(grace: second), .childEnded(.status(0), lockIsValid: true), gives: [.watchGroup]),
+            "descendants share the command's grace", .lost(grace: second), .childEnded(.status(0), lockIsValid: true), gives: [.watchWork]),
         Scenario("without time for a grace, SIGKILL is sent at once", .lost(grace: .zero), gives: [.signalGroup(SIGKILL), .announceLoss]),
         Scenario(
             "--on-lost kill sends SIGKILL at once", onLost: .kill, .lost(grace: second), gives: [.signalGroup(SIGKILL), .announceLoss]),
@@ -139,8 +148,7 @@ struct RunMachineTests {
             gives: [.signalGroup(SIGCONT)]),
         Scenario(
             "--on-lost ignore keeps the status of an exit within the validity", onLost: .ignore, .lost(grace: second),
-            .childEnded(.status(0), lockIsValid: true),
-            gives: [.finish(.status(0))]),
+            .childEnded(.status(0), lockIsValid: true), gone, gives: [.finish(.status(0))]),
 
         Scenario(
             "a command that reads the terminal is moved to the foreground", .childStopped(by: SIGTTIN, foreground: .ours),
@@ -193,7 +201,7 @@ struct RunMachineTests {
             .stoppedTooLong(grace: second), gives: []),
     ]
 
-    @Test("while the command runs", arguments: scenarios + scenariosBelowTimeout)
+    @Test("while the command runs", arguments: scenarios + scenariosAfterExit + scenariosBelowTimeout)
     func running(scenario: Scenario) {
         var machine = RunMachine(onLost: scenario.onLost, descendantGrace: .seconds(2))
         #expect(machine.handle(.locked(isUsable: true)) == [.startCommand])
@@ -202,18 +210,19 @@ struct RunMachineTests {
         #expect(effects == scenario.effects)
     }
 
-    private static let guardedSteps: [(events: [RunMachine.Event], steps: RunMachine.GuardedSteps)] = [
-        ([], .none), ([.signalled(SIGUSR1)], .none), ([.childStopped(by: SIGTSTP, foreground: .ours)], .none),
-        ([.interruptHeard], .exceptNohupJobs), ([.interruptHeard, .signalled(SIGHUP)], .all), ([.signalled(SIGTERM)], .all),
-        ([script], .none), ([script, .interruptHeard], .all), ([shell, .interruptHeard], .exceptNohupJobs),
-        ([.lost(grace: second)], .all), ([.timeOver(grace: second)], .all), ([.childEnded(.signal(SIGSEGV), lockIsValid: true)], .all),
+    private static let nohupJobs: [(events: [RunMachine.Event], areSpared: Bool)] = [
+        ([], false), ([exited], true), ([exited, .signalled(SIGTERM)], true), ([exited, .lost(grace: second)], true),
+        ([script, shell, .interruptHeard], true), ([script, shell, .interrupted, exited], true), ([script, .interrupted, exited], false),
+        ([shell, .interruptHeard, script, .interrupted, exited], false), ([shell, .signalled(SIGTERM), .interrupted, exited], false),
+        ([.started(isInteractive: true), script, .childEnded(.status(130), lockIsValid: true)], false),
+        ([shell, .lost(grace: second)], false), ([shell, .childEnded(.signal(SIGHUP), lockIsValid: true)], false),
     ]
 
-    @Test(arguments: guardedSteps)
-    func `the guard knows the steps only of a run that may be ending`(events: [RunMachine.Event], steps: RunMachine.GuardedSteps) {
+    @Test(arguments: nohupJobs)
+    func `nohup jobs live on after the command's own exit, and after Ctrl-C in a shell`(events: [RunMachine.Event], areSpared: Bool) {
         var machine = RunMachine()
         for event in [.locked(isUsable: true)] + events { _ = machine.handle(event) }
-        #expect(machine.guardedSteps == steps)
+        #expect(machine.sparesNohupJobs == areSpared)
     }
 
     @Test("a lock that has nearly expired before the command could start is taken again")
@@ -240,7 +249,7 @@ struct RunMachineTests {
         #expect(!machine.hasEndedUnderLock)
         _ = machine.handle(.childEnded(.status(0), lockIsValid: lockIsValid))
         _ = machine.handle(.continued(lockIsValid: false))
-        _ = machine.handle(.groupGone)
+        _ = machine.handle(.workGone(lockIsValid: true))
         #expect(machine.state == .finished)
         #expect(machine.hasEndedUnderLock == lockIsValid)
     }

@@ -70,25 +70,7 @@ extension EndToEnd {
             }
         }
 
-        /// As on macOS, no orphan can be told to be the command's here: our caller has left us a child, and the step has no mark.
-        @Test func `a step that is not adopted is found before the signal`() async throws {
-            let log = EventLog()
-            defer { log.remove() }
-            try await withStep(Self.idle) { _, program in
-                var program = program
-                program.variables["SCRIPT"] = Self.script
-                let line = #"true & exec '\#(Program.path)' run x -- env -u _REDLOCK_RUN sh -c "$SCRIPT" "$0""#
-                let run = try program.start(["-c", line, log.path], "/bin/sh")
-                try await log.wait(for: "started")
-                let step = try log.group
-                defer { kill(-step, SIGKILL) }
-                run.signal(SIGTERM)
-                #expect(await run.end.status == 128 + SIGTERM)
-                #expect(try !ProcessTable.hasGroup(step))
-            }
-        }
-
-        /// Each run's caller leaves it a child, so each marks its command.
+        /// Each run's caller leaves it a child.
         @Test(.enabled(if: Machine.hasProc, "needs Linux"))
         func `a step that a nested run has left behind ends with the outer run`() async throws {
             let log = EventLog()
@@ -96,7 +78,7 @@ extension EndToEnd {
             try await withStep(Self.idle) { _, program in
                 var program = program
                 let run = "true & exec '\(Program.path)' run"
-                program.variables["INNER"] = #"\#(run) y -- bash -c 'set -m; sh -c "$STEP" "$0" &' "$0""#
+                program.variables["INNER"] = #"\#(run) y -- bash -c 'set -m; nohup sh -c "$STEP" "$0" &' "$0""#
                 program.variables["SCRIPT"] = #"sh -c "$INNER" "$0" >/dev/null 2>&1; echo left >>"$0"; exec sleep 99"#
                 let outer = try program.start(["-c", #"\#(run) x --pass-nodes -- sh -c "$SCRIPT" "$0""#, log.path], "/bin/sh")
                 try await log.wait(for: "started")
@@ -109,26 +91,21 @@ extension EndToEnd {
             }
         }
 
-        /// The guard ignores SIGTERM, so the run would wait for it through the grace, which is longer than this test's patience.
-        @Test(.enabled(if: Machine.hasProc, "needs Linux"), arguments: [false, true])
-        func `the guard is no step`(isRestarted: Bool) async throws {
+        /// The guard survives SIGTERM, so the run would wait for it through the grace, which is longer than this test's patience.
+        @Test(.enabled(if: Machine.hasProc, "needs Linux"))
+        func `the guard is no step`() async throws {
             try await withStep(Self.idle) { _, program in
                 let holder = try await Holder(program, "--max-ttl=200s", "--ttl=200s", "--grace=90s", script: Self.script)
                 defer { holder.remove() }
                 let run = holder.process.pid
-                if isRestarted {
-                    let first = try #require(try ProcessTable.child(of: run, mentioning: "redlock-guard"))
-                    kill(first, SIGKILL)
-                    try await eventually("a new guard") { try ProcessTable.child(of: run, mentioning: "redlock-guard") ?? first != first }
-                }
                 holder.process.signal(SIGTERM)
                 try await eventually("the end of the run") { !ProcessTable.contains(run) }
                 #expect(await holder.process.end.status == 128 + SIGTERM)
             }
         }
 
-        @Test(.enabled(if: Machine.canTrace, "needs strace"), arguments: ["true", "kill $$"])
-        func `only a run that is ended reads the process table`(script: String) async throws {
+        @Test(.enabled(if: Machine.canTrace, "needs strace"), arguments: ["true", "sleep 60 & kill $$"])
+        func `only a run whose command has left a process reads the process table`(script: String) async throws {
             try await withStep(script) { _, program in
                 let trace = try await program.shell(#"strace -e trace=open,openat '\#(Program.path)' run x -- sh -c "$STEP""#)
                 #expect(trace.errors.contains(#""/proc","#) == (script != "true"))
@@ -177,11 +154,12 @@ extension EndToEnd {
         }
 
         @Test(.enabled(if: Machine.hasPython, "needs Python"))
-        func `a daemon lives on, even if it is still the script's child`() async throws {
+        func `a daemon lives on if it has detached`() async throws {
             let setsid = #"python3 -c 'import os, sys; os.setsid(); os.execvp("sh", sys.argv[1:])'"#
             try await withStep(Self.idle) { _, program in
-                let holder = try await Holder(program, script: setsid + #" sh -c "$STEP" "$0" >/dev/null 2>&1 & wait"#)
+                let holder = try await Holder(program, script: #"(\#(setsid) sh -c "$STEP" "$0" >/dev/null 2>&1 &); echo left >>"$0"; sleep 60"#)
                 defer { holder.remove() }
+                try await holder.log.wait(for: "left")
                 holder.process.signal(SIGTERM)
                 #expect(await holder.process.end.status == 128 + SIGTERM)
                 #expect(try !holder.isGone)
@@ -199,16 +177,6 @@ extension EndToEnd {
                 let end = await holder.process.end
                 #expect(end.status == 3)
                 #expect(end.errors.ranges(of: "ending the programs that the command has left").count == count, "\(end)")
-            }
-        }
-
-        @Test func `a step lives on after a normal exit`() async throws {
-            try await withStep(Self.idle) { _, program in
-                let script = #"exec >/dev/null 2>&1; (\#(Self.script)) & until grep -q started "$0"; do sleep 0.01; done"#
-                let holder = try await Holder(program, script: script)
-                defer { holder.remove() }
-                #expect(await holder.process.end.status == 0)
-                #expect(try !holder.isGone)
             }
         }
 

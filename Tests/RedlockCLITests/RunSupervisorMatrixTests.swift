@@ -16,14 +16,14 @@ extension EndToEnd {
             /// Bash makes `cat` a child of `redlock`.
             case logged
             /// Somebody kills the guard after the request.
-            case restartedGuard
+            case killedGuard
             /// Somebody stops the guard before the request.
             case stoppedGuard
 
             /// `RUN` stands for the run, and `OUTER` for one with another lock.
             var line: String {
                 switch self {
-                case .plain, .restartedGuard, .stoppedGuard: "exec RUN"
+                case .plain, .killedGuard, .stoppedGuard: "exec RUN"
                 case .nested: "exec OUTER RUN"
                 case .withoutShell: "exec \(Machine.withoutShell) RUN"
                 case .logged: "exec RUN 2> >(cat >errors)"
@@ -81,13 +81,12 @@ extension EndToEnd {
         private static let sample = [
             Case(.plain, .trapsAboveStep, .term, .byPid), Case(.plain, .stepInTrap, .term, .killAsGroup),
             Case(.plain, .deafOrphan, .timeLimit, .byPid), Case(.nested, .trapsAboveStep, .hup, .stopAsGroup),
-            Case(.withoutShell, .loop, .term, .byPid), Case(.restartedGuard, .step, .int, .stopAsGroup),
+            Case(.withoutShell, .loop, .term, .byPid), Case(.killedGuard, .step, .int, .stopAsGroup),
         ]
 
         private static let files = [
             "work": "echo yes >>steps; while :; do echo old >>log; sleep 0.1; done",
-            "witness": "trap 'echo yes >>asked; exit' INT TERM HUP; trap 'echo yes >>echoes' WINCH; echo yes >>ready; "
-                + "while :; do sleep 0.1; done 2>/dev/null",
+            "witness": "trap 'echo yes >>asked; exit' INT TERM HUP; echo yes >>ready; while :; do sleep 0.1; done 2>/dev/null",
         ]
 
         /// A case mostly waits for a lock to expire, so several run at once.
@@ -120,41 +119,21 @@ extension EndToEnd {
                 try await run.wait(in: "log")
                 try #require(one.request == .timeLimit || run.process.isRunning, "\(one): the job has not begun: \(run["output"])")
                 if one.setup == .stoppedGuard { kill(try await run.commandGuard(), SIGSTOP) }
-                let firstGuard = one.setup == .restartedGuard ? try await run.commandGuard() : nil
+                let commandGuard = one.setup == .killedGuard ? try await run.commandGuard() : nil
 
                 if let number = one.request.signal { run.signal(number, toGroup: one.caller == .stopAsGroup) }
                 try await run.wait(in: "asked")
-                if one.job == .stepInTrap { try await waitForReading(ofNewStepIn: run) }
-                if let firstGuard { try await replace(firstGuard, in: run) }
+                if one.job == .stepInTrap { try await run.wait(in: "steps") }
+                if let commandGuard, run.process.isRunning {
+                    kill(commandGuard, SIGKILL)
+                    #expect(await run.process.waitUntilGone(seconds: 60), "\(one): the run goes on without a guard")
+                }
                 run.signal(SIGKILL, toGroup: one.caller != .byPid)
 
                 let log = run.folder.appending(path: "log").path
                 let next = try await program("run", lock, "--wait=60s", "--", "sh", "-c", #"echo new >>"$0"; sleep 0.3"#, log)
                 #expect(next.status == 0, "\(one): the lock stays taken")
                 #expect(run["log"].last == "new", "\(one): the job works beside the next holder")
-            }
-        }
-
-        /// Lets the time until the next reading of the process table pass. The event loop runs all due timers between two signals, so
-        /// the second echo proves that reading.
-        private static func waitForReading(ofNewStepIn run: SupervisedRun) async throws {
-            try await run.wait(in: "steps")
-            try await run.wait(for: 2, in: "ready")
-            try await Task.sleep(for: .milliseconds(500))
-            for count in 1...2 {
-                run.signal(SIGWINCH)
-                try await run.wait(for: count, in: "echoes")
-            }
-        }
-
-        /// A new guard gets its orders as soon as `redlock` has started it, so they are written once `redlock` is idle.
-        private static func replace(_ commandGuard: pid_t, in run: SupervisedRun) async throws {
-            if run.process.isRunning { kill(commandGuard, SIGKILL) }
-            let pid = run.process.pid
-            try await eventually("a new guard") {
-                let present = try ProcessTable.child(of: pid, mentioning: "redlock-guard") ?? commandGuard
-                let status = (try? String(contentsOfFile: "/proc/\(pid)/stat", encoding: .utf8)) ?? ""
-                return (present != commandGuard && status.contains(") S ")) || !run.process.isRunning
             }
         }
     }

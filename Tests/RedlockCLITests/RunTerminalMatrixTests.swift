@@ -40,6 +40,11 @@ extension EndToEnd {
             /// An orphan in a group of its own, which ignores the terminal's signals.
             case deafOrphan = "(set -m; (trap '' INT HUP TSTP; . ./work) &); until [ -f over ]; do sleep 0.1; done"
 
+            /// The script dies at once, and the step in its own session then looks like a daemon.
+            case session = "setsid sh work & wait"
+            /// The script has exited before the event.
+            case background = "sh work &"
+
             var hasQuestion: Bool { self == .asks || self == .asksBelowTimeout }
         }
 
@@ -67,6 +72,7 @@ extension EndToEnd {
 
             /// A job under `timeout` is in the background, where it cannot ask and gets no Ctrl-C, with or without `redlock`.
             var isPossible: Bool {
+                if job == .background, event == .scriptKilled { return false }
                 if caller == .nestedInStep, event == .ctrlCThenKilled { return false }
                 // An inner run gets the terminal from the outer one by stopping, which it does only together with its command.
                 if caller == .nestedInPipe, job == .asksBelowTimeout { return false }
@@ -82,7 +88,8 @@ extension EndToEnd {
             Case(.pager, .asks, .key), Case(.parallel, .plain, .key), Case(.script, .plain, .callerKilled), Case(.logged, .step, .hangUp),
             Case(.direct, .step, .scriptKilled), Case(.direct, .deafOrphan, .ctrlZ), Case(.nestedInStep, .deafOrphan, .ctrlZ),
             Case(.nestedInPipe, .asks, .bg), Case(.direct, .trapsAboveStep, .ctrlC), Case(.direct, .step, .ctrlCThenKilled),
-            Case(.pager, .asksBelowTimeout, .key), Case(.direct, .asksBelowTimeout, .bg),
+            Case(.pager, .asksBelowTimeout, .key), Case(.direct, .asksBelowTimeout, .bg), Case(.direct, .session, .ctrlC),
+            Case(.direct, .background, .ctrlZ),
         ]
 
         private static let files = [
@@ -99,7 +106,8 @@ extension EndToEnd {
 
         @Test func `the job ends before the next holder begins, and harms nothing else`() async throws {
             let possible = Self.all.filter(\.isPossible)
-            let long = possible.filter { !$0.event.killsRun } + Self.sample.filter(\.event.killsRun)
+            func isNightly(_ one: Case) -> Bool { one.event.killsRun || one.job == .session || one.job == .background }
+            let long = possible.filter { !isNightly($0) } + Self.sample.filter(isNightly)
             let cases = LongChecks.isNightly ? possible : LongChecks.cases(long, plain: Self.sample)
             try await withRedisServer { server in
                 let program = Program(trusting: [server.url])
@@ -143,7 +151,7 @@ extension EndToEnd {
         private static func run(_ one: Case, _ program: Program) async throws {
             let lock = UUID().uuidString
             var files = files
-            files["job"] = "echo $PPID >run; echo $$ >script; " + one.job.rawValue
+            files["job"] = "\(InteractiveShell.noteRun); echo $$ >script; " + one.job.rawValue
             // The outer lock lasts longer, so only the inner run knows that its job must not resume.
             let line = one.caller.rawValue.replacing("OUTER", with: "./redlock run outer-\(lock) --pass-nodes --")
                 .replacing("RUN", with: "./redlock run \(lock) --ttl 5s -- bash job")

@@ -23,11 +23,12 @@ final class SessionMembers: Sendable {
         unlessOver { for pid in Self.living(in: session).reversed() { kill(pid, SIGCONT) } }
     }
 
-    /// Resumes the processes outside the leader's process group, and returns whether there are any.
+    /// Resumes the processes outside the leader's process group, and returns whether there are any. The guard of a `redlock run`
+    /// stays stopped, because it would kill the others as soon as it saw the time.
     func resumeOtherGroups(session: Int32) -> Bool {
         var others: [Int32] = []
         unlessOver {
-            others = Self.living(in: session).filter { getpgid($0) != session }
+            others = Self.living(in: session).filter { getpgid($0) != session && !Self.isGuard($0) }
             for pid in others.reversed() { kill(pid, SIGCONT) }
         }
         return !others.isEmpty
@@ -60,6 +61,11 @@ final class SessionMembers: Sendable {
 
     private static func isZombie(_ pid: Int32) -> Bool { entries([KERN_PROC_PID, pid]).allSatisfy { Int32($0.kp_proc.p_stat) == SZOMB } }
 
+    /// A process cannot rename itself on macOS.
+    private static func isGuard(_ pid: Int32) -> Bool {
+        entries([KERN_PROC_PID, pid]).contains { withUnsafeBytes(of: $0.kp_proc.p_comm) { $0.starts(with: "redlock\0".utf8) } }
+    }
+
     private static func entries(_ selector: [Int32]) -> [kinfo_proc] {
         var name = [CTL_KERN, KERN_PROC] + selector
         let length = UInt32(name.count)
@@ -75,6 +81,10 @@ final class SessionMembers: Sendable {
     #else
     private static func allProcesses() -> [Int32] {
         ((try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []).compactMap { Int32($0) }
+    }
+
+    private static func isGuard(_ pid: Int32) -> Bool {
+        (try? FileHandle(forReadingAtPath: "/proc/\(pid)/comm")?.read(upToCount: 64)) == Data("lock-guard\n".utf8)
     }
 
     /// The state follows the program's name, which is in parentheses and may contain some itself.

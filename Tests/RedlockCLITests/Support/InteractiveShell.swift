@@ -12,6 +12,9 @@ struct InteractiveShell {
     /// Guarded, so that the terminal hangs up if the tests are killed.
     private let terminal: GuardedProcess
 
+    /// Shell code with which a command writes the process ID of its `redlock`, the parent of its guard, to the file `run`.
+    static let noteRun = "echo $(ps -o ppid= -p $PPID) >run"
+
     /// Runs `body` with a shell that has `program`'s environment, and then kills all processes of its session.
     static func with<Value>(_ program: Program, files: [String: String], _ body: (InteractiveShell) async throws -> Value) async throws
         -> Value

@@ -44,11 +44,11 @@ struct SupervisedRun {
         return try #require(pid_t(self[file][0]))
     }
 
-    /// Waits until the guard's shell has started.
+    /// Waits until the guard has started.
     func commandGuard() async throws -> pid_t {
         var found: pid_t?
         try await eventually("a guard") {
-            found = try ProcessTable.child(of: process.pid, mentioning: "redlock-guard")
+            found = try ProcessTable.child(of: process.pid, mentioning: "lock-guard")
             return found != nil
         }
         return try #require(found)

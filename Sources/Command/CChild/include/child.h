@@ -5,7 +5,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-// Process creation for `redlock run`. It is written in C because no Swift code may run between fork and exec.
+// The processes of `redlock run`. This is written in C because no Swift code may run in a forked process.
+
+// MARK: This process
 
 /// The argv of this process. Unlike Swift's, it is also available in a chroot without /proc. Null with musl.
 char **child_own_arguments(void);
@@ -13,50 +15,111 @@ char **child_own_arguments(void);
 /// Whether this process ignores a signal. Swift cannot compare a handler with SIG_IGN.
 bool child_ignores(int signal);
 
-/// Whether this process has a child, dead or alive.
-bool child_exists(void);
+// MARK: The process table
 
-/// Makes this process the parent of its orphaned descendants. Returns false where the system cannot.
-bool child_adopt_orphans(void);
+/// One row of the system's process table. `ProcessEntry` explains the fields.
+struct child_process {
+    pid_t pid, parent, group, session;
+    long long start;
+    bool is_alive, is_stopped, is_halted_by_tracer;
+    /// Whether this is the guard of any run.
+    bool is_guard;
+    /// For a stopped process, the signal that has stopped it, or 0 if the kernel does not tell.
+    int stop_signal;
+    /// Bit masks, in which bit N - 1 stands for signal N.
+    unsigned long long ignored, caught;
+    char name[32];
+};
+
+/// Rows in the order of their process IDs. The caller frees `rows`, which is null if the table cannot be read.
+struct child_table {
+    struct child_process *rows;
+    int count;
+};
+
+/// Reads one row. Returns false if the process is gone.
+bool child_read_process(pid_t process, struct child_process *row);
 
 /// Whether a process runs the same executable as this one. False if that is unknown.
 bool child_runs_our_program(pid_t process);
 
-/// The fields of /proc/PID/stat that `ProcessEntry` needs.
-struct child_process_row {
-    char state;
-    pid_t parent, group;
-    int threads;
-    long long start;
-    /// Bit masks, in which bit N - 1 stands for signal N.
-    unsigned long long ignored, caught;
-    /// For a stopped process, the signal that has stopped it, or 0 if the kernel does not tell.
-    int exit_code;
+// MARK: The guard
+
+/// What `redlock` and its guard know about a run. It is in memory that they share, so neither ever waits for the other.
+struct child_run;
+
+/// The guard's clock, in milliseconds. It keeps running while the machine is suspended.
+long long child_now(void);
+
+/// What the guard is to do if `redlock` dies or stalls.
+struct child_orders {
+    /// When all work gets SIGKILL, by `child_now`.
+    long long deadline;
+    /// The milliseconds from SIGTERM to SIGKILL. With 0, there is no SIGTERM.
+    long long grace;
+    /// Whether the programs that were started with nohup count as daemons. This also applies to the calls of `redlock` below.
+    bool spares_nohup;
+    /// The process of the `InterruptListener`, or 0. It is no work, although it may be in the command's group.
+    pid_t listener;
 };
 
-/// Reads a row of Linux's process table. Returns false if the process is gone.
-///
-/// SIGKILL for a step waits for a reading of the whole table, and Foundation takes many times as long for each row.
-bool child_read_process(pid_t process, struct child_process_row *row);
-
-/// Starts a program in a new process group, with no signal blocked, and only the given signals ignored.
+/// Starts the guard, which starts a program in a new process group, with no signal blocked, and only the given signals ignored.
 ///
 /// - Parameters:
 ///   - arguments: the argv, preceded by one spare element that is needed to run a script without a shebang line.
 ///   - ignored: a bit mask, in which bit N stands for signal N.
-///   - guard: the pipe from `child_start_guard`, or -1. The guard learns the process group before the program starts.
-/// - Returns: 0 or an errno value. The program never starts if this process dies first.
-int child_start(const char *path, char **arguments, char **environment, unsigned ignored, int guard, pid_t *child);
-
-/// Starts the guard: a watchdog process that kills a process group and its steps if this process dies.
-///
-/// - Parameters:
-///   - script: the guard's script for /bin/sh. Without a shell, the forked process does the same work in C.
-///   - seconds: the grace period from SIGTERM to SIGKILL, as the argument of the script.
-///   - grace: the grace period in milliseconds.
-///   - end: receives the writing end of a pipe to the guard. It takes the lines of `GuardOrders`.
+///   - needs_lock: false if the program may outlive the lock, so that the guard never ends it.
 /// - Returns: 0 or an errno value.
-int child_start_guard(const char *script, const char *seconds, unsigned grace, pid_t *process, int *end);
+int child_start(
+    const char *path, char **arguments, char **environment, unsigned ignored, bool needs_lock, struct child_orders orders,
+    struct child_run **run);
+
+pid_t child_guard(struct child_run *run);
+pid_t child_command(struct child_run *run);
+void child_give_orders(struct child_run *run, struct child_orders orders);
+
+/// Returns the command's latest status of wait(2), once, or -1. The guard announces each by SIGCHLD.
+int child_take_status(struct child_run *run);
+
+/// Whether the guard has begun to end the work.
+bool child_guard_has_acted(struct child_run *run);
+
+/// Whether the command and all its descendants are known to be gone. The guard then exits.
+bool child_is_over(struct child_run *run);
+
+/// Makes `redlock` look for the work among its own descendants, because the guard has died.
+void child_succeed_guard(struct child_run *run);
+
+// MARK: The work
+
+/// The command and its living descendants, except daemons. work_rule.c has the rule.
+struct child_work {
+    struct child_table table;
+    /// Whether there is work in the command's group, and outside it. Only the first is known without a table.
+    bool has_group, has_steps;
+};
+
+struct child_work child_find_work(struct child_run *run);
+
+/// Claims the work after an event that may already have killed parents, such as Ctrl-C. Claimed work can no longer become a daemon.
+void child_claim_work(struct child_run *run);
+
+/// Withdraws all claims, because the command has survived what caused them.
+void child_forget_claims(struct child_run *run);
+
+/// Signals the work in the command's group. Returns false if the system denies that.
+bool child_signal_group(struct child_run *run, int number);
+
+/// Like `child_signal_group`, for a signal that asks the command to end. Claims the work.
+bool child_ask_group_to_end(struct child_run *run, int number);
+
+/// Sends SIGTERM to the work outside the command's group, unless that was done before. Returns whether a process has got it.
+bool child_terminate_steps(struct child_run *run);
+
+/// Sends SIGKILL to all work. Returns false if the system denies that for the command's group.
+bool child_kill_work(struct child_run *run);
+
+// MARK: The listener
 
 /// The bits of a listener's exit status: it has got SIGINT or SIGQUIT; it has got Ctrl-C; it has got Ctrl-C in its last few seconds.
 #define CHILD_HEARD_SIGNAL 1

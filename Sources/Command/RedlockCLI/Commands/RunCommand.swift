@@ -13,11 +13,12 @@ struct RunCommand: ParsableCommand, Sendable {
         abstract: "Run a command while holding a lock.",
         usage: "redlock run RESOURCE ... [OPTIONS] -- COMMAND [ARGUMENTS]",
         discussion: """
-            Waits for the lock, runs COMMAND, and releases the lock when COMMAND exits. Put pipes and redirections inside -c '...'. \
-            Otherwise, your shell runs them even if the lock isn't acquired.
+            Waits for the lock, runs COMMAND, and releases the lock when COMMAND and its background jobs have exited. Programs started \
+            with nohup or setsid are not waited for. Put pipes and redirections inside -c '...'. Otherwise, \
+            your shell runs them even if the lock isn't acquired.
 
             The lock is renewed while COMMAND runs. If renewal fails, COMMAND gets SIGTERM and, after a grace period, SIGKILL, both before \
-            the lock expires. When redlock terminates COMMAND, it terminates COMMAND's descendants too, with exceptions such as daemons. \
+            the lock expires. When redlock terminates COMMAND, it terminates COMMAND's descendants too, except for daemons that have detached. \
             Signals such as SIGTERM are forwarded to COMMAND's process group.
 
             COMMAND gets the lock's name in REDLOCK_RESOURCE, and a number that increases with each holder in REDLOCK_FENCING_TOKEN. Have \
@@ -136,8 +137,8 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Flag(
         help: """
-            Keep REDLOCK_NODES, the other REDLOCK_ variables and passwords in COMMAND's environment, so that COMMAND can call \
-            redlock itself. Options such as --config are not passed on.
+            Pass this run's nodes, settings and passwords on in COMMAND's environment, so that COMMAND can call redlock itself. This \
+            includes options such as --prefix and --config.
             """)
     var passNodes = false
 
@@ -216,12 +217,16 @@ struct RunCommand: ParsableCommand, Sendable {
     }
 
     func run() throws {
-        let deployment = try nodes.deployment(isQuiet: quiet)
+        let settings = try nodes.settings()
+        try nodes.refuseLostSettings(in: settings)
+        let deployment = try nodes.deployment(of: settings, isQuiet: quiet)
+        let passed = PassedSettings(settings: settings, environment: ProcessInfo.processInfo.environment)
         let timing = try timing(deployment)
         let session = try RunSession(
             RunRequest(
                 command: self, deployment: deployment, timing: timing, period: try CronPeriod(oncePer: oncePer, at: at),
-                program: try ProgramLookup.find(arguments[0]), arguments: arguments))
+                program: try ProgramLookup.find(arguments[0]), arguments: arguments,
+                settingVariables: passNodes ? try passed.passing() : passed.hiding(passwordVariables: deployment.passwordVariables)))
         let outcome = session.run()
         session.endIfInterrupted(outcome)
         throw ExitCode(outcome.status)

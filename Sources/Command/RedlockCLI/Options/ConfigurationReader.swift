@@ -47,19 +47,35 @@ struct ConfigurationReader {
         }
     }
 
-    /// The keys that the file sets for all nodes, named as their variables are: `prefix`, `tls.ca`, and `password` for either of its
-    /// sources. None if the file cannot be read. A pipe is left alone, because reading it could block.
-    func keys() -> [String] {
+    /// Whether another process can read the file too, and without blocking. Neither holds for a pipe, and `/dev/fd/3` names another file in
+    /// each process.
+    var isRegularFile: Bool {
         var status = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return [] }
-        guard let root = try? Parser(yaml: Self.contents(of: path)).singleRoot() else { return [] }
+        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && !path.starts(with: /\/dev\/(fd|stdin)|\/proc\//)
+    }
+
+    /// What a file has, without any check of its values.
+    struct Outline {
+        /// The settings for all nodes, named as their variables are: `prefix`, `tls.ca`, and `password` for either of its sources.
+        var values: [String: String] = [:]
+        var urls: [String] = []
+    }
+
+    /// The outline is empty unless this is a regular file that can be read.
+    func outline() -> Outline {
+        guard isRegularFile, let root = try? Parser(yaml: Self.contents(of: path)).singleRoot() else { return Outline() }
         let scopes: [(prefix: String, node: Node?)] = [
             ("", root), ("tls.", root["tls"]), ("sentinel.", root["sentinel"]), ("sentinel.tls.", root["sentinel"]?["tls"]),
         ]
-        return scopes.flatMap { prefix, node in
-            let keys = node?.mapping?.compactMap { $0.key.scalar?.string } ?? []
-            return keys.map { prefix + ($0.hasPrefix("password-") ? "password" : $0) }
+        var outline = Outline()
+        for (prefix, node) in scopes {
+            for pair in node?.mapping ?? [:] {
+                guard let key = pair.key.scalar?.string else { continue }
+                outline.values[prefix + (key.hasPrefix("password-") ? "password" : key)] = pair.value.scalar?.string ?? ""
+            }
         }
+        outline.urls = root["nodes"]?.sequence?.compactMap { ($0["url"] ?? $0).scalar?.string } ?? []
+        return outline
     }
 
     private func nodes(_ node: Node) throws -> [ListedNode] {

@@ -1,27 +1,46 @@
 import Redlock
 
-/// The warnings about settings that the user has given, but that do not reach this command. Pure.
+/// The errors and warnings about settings that an outer run has had, but that do not reach this command. Pure.
 ///
-/// A lost prefix or `max-ttl` causes no error. The command only stops excluding the clients that have the setting.
+/// No server objects to a lost prefix or `max-ttl`. The command only stops excluding the clients that have the setting.
 enum LostSettings {
     /// The settings that all clients must share, beside the nodes.
-    private static let shared = ["prefix", "max-ttl", "drift", "quarantine", "failover"]
+    static let shared = ["prefix", "max-ttl", "drift", "quarantine", "failover"]
     /// The settings that decide which lock is taken and how safely, or without which the nodes refuse the command.
     static let essential = ["nodes", "scripts"] + shared + Settings.accessKeys
 
-    /// The warning about shared settings that fall back on their defaults, because `--config` replaces a file with these keys.
-    static func warning(aboutReplacedFileWith keys: [String], in settings: Settings) -> String? {
-        let lost = keys.filter { shared.contains($0) && settings.values[$0] == nil }
+    /// The shared settings whose loss would change something, because their values are not the defaults.
+    static func sharedKeys(changedBy values: [String: String]) -> [String] {
+        let usual = RedlockConfiguration(nodes: [])
+        return shared.filter { key in
+            guard let text = values[key] else { return false }
+            var given = usual
+            guard (try? Setting.all.first { $0.name == key }?.read(text, &given)) != nil else { return true }
+            return (given.keyPrefix, given.maxTTL, given.driftFactor, given.quarantinesRestartedNodes, given.failover)
+                != (usual.keyPrefix, usual.maxTTL, usual.driftFactor, usual.quarantinesRestartedNodes, usual.failover)
+        }
+    }
+
+    /// The shared settings that an outer run has set, and that are at their defaults here.
+    private static func defaulted(_ removed: RemovedVariables, in settings: Settings) -> [String] {
+        shared.filter { removed.contains(sharedKey: $0) && settings.wouldUse(defaultFileKey: $0) }
+    }
+
+    /// Why a run must not go on with the defaults of shared settings; nil if it may.
+    static func error(about removed: RemovedVariables, in settings: Settings) -> String? {
+        let lost = defaulted(removed, in: settings)
         guard !lost.isEmpty else { return nil }
-        return "warning: --config replaces the whole file of REDLOCK_CONFIG, so this command may not exclude that file's clients; "
-            + "set \(lost.joined(separator: ", ")) in both files, or unset REDLOCK_CONFIG"
+        return "an outer `redlock run` has set \(lost.joined(separator: ", ")), and this run would use the default; "
+            + "add --pass-nodes to each outer run, or set \(lost.map(Setting.variable).joined(separator: ", ")) here (empty for the default)"
     }
 
     /// The warning about removed variables that would have decided an essential setting.
     ///
     /// - Parameter replacesFile: whether `--config` is given, so that the file of REDLOCK_CONFIG would not have applied.
     static func warning(about removed: RemovedVariables, in settings: Settings, replacesFile: Bool) -> String? {
-        var lost = essential.filter { removed.contains(Setting.variable($0)) && settings.wouldUse(variableFor: $0) }.map(Setting.variable)
+        let defaulted = defaulted(removed, in: settings)
+        var lost = essential.filter { defaulted.contains($0) || removed.contains(Setting.variable($0)) && settings.wouldUse(variableFor: $0) }
+            .map(Setting.variable)
         let lostKeys = essential.filter { removed.contains(fileKey: $0) && settings.wouldUse(defaultFileKey: $0) }
         if !replacesFile, !lostKeys.isEmpty { lost.append("REDLOCK_CONFIG (\(lostKeys.joined(separator: ", ")))") }
         guard !lost.isEmpty else { return nil }

@@ -47,41 +47,68 @@ struct NodeOptions: ParsableArguments, Sendable {
             valueName: "duration"))
     var timeout: String?
 
-    /// Resolves the configuration. In order of precedence: options, the file of `--config`, environment variables, the
-    /// file of REDLOCK_CONFIG. With `--config`, that last file does not apply at all.
-    ///
-    /// - Parameter isQuiet: whether to leave out the warnings about a replaced file, logins and certificates.
-    func deployment(isQuiet: Bool = false) throws -> Deployment {
+    /// Resolves the configuration of a subcommand other than `run`.
+    func deployment() throws -> Deployment { try deployment(of: settings(), isQuiet: false) }
+
+    /// Reads the settings. In order of precedence: options, the file of `--config`, environment variables, the file of REDLOCK_CONFIG.
+    /// With `--config`, that last file does not apply at all.
+    func settings() throws -> Settings {
         let environment = ProcessInfo.processInfo.environment
         UnknownVariables.warnings(about: environment).forEach(StandardError.log)
         var settings = Settings()
         let defaultFile = ConfigurationReader(defaultFileIn: environment)
         if config == nil, !defaultFile.path.isEmpty {
+            settings.file = defaultFile
             do { try defaultFile.read(into: &settings) } catch let error as ValidationError {
                 throw ValidationError("REDLOCK_CONFIG cannot be used: \(error.message)")
             }
         }
         try settings.read(environment: environment)
-        if let config { try ConfigurationReader(path: config, environment: environment).read(into: &settings) }
-        if !node.isEmpty { try settings.setNodes(node, from: "--node") }
-        for (name, text) in [
-            ("prefix", prefix), ("max-ttl", maxTtl), ("failover", failover), ("timeout", timeout),
-            ("attempt-timeout", timeout),
-        ] {
-            if let text { try settings.set(name, to: text, at: "--\(name)") }
+        if let config {
+            let file = ConfigurationReader(path: config, environment: environment)
+            settings.file = file
+            try file.read(into: &settings)
         }
-        if noQuarantine { try settings.set("quarantine", to: "false", at: "--no-quarantine") }
+        if !node.isEmpty {
+            try settings.setNodes(node, from: "--node")
+            settings.keysOfOptions.insert("nodes")
+        }
+        let options: [(key: String, text: String?)] = [
+            ("prefix", prefix), ("max-ttl", maxTtl), ("failover", failover), ("timeout", timeout), ("attempt-timeout", timeout),
+            ("quarantine", noQuarantine ? "false" : nil),
+        ]
+        for case (let key, let text?) in options {
+            try settings.set(key, to: text, at: "--\(key)")
+            settings.keysOfOptions.insert(key)
+        }
+        return settings
+    }
+
+    /// Rejects settings with which a run could take another lock than its user means, because a shared setting has fallen back on its
+    /// default. Other subcommands only warn.
+    func refuseLostSettings(in settings: Settings) throws {
+        let environment = ProcessInfo.processInfo.environment
+        if let error = LostSettings.error(about: RemovedVariables(in: environment), in: settings) { throw ValidationError(error) }
+        guard config != nil else { return }
+        let replaced = ReplacedFile(ConfigurationReader(defaultFileIn: environment).outline(), in: environment)
+        if let error = replaced.error(for: settings) { throw ValidationError(error) }
+    }
+
+    /// - Parameter isQuiet: whether to leave out the warnings about a replaced file and certificates.
+    func deployment(of settings: Settings, isQuiet: Bool) throws -> Deployment {
+        let environment = ProcessInfo.processInfo.environment
         // This warning comes even with `--quiet`, because cron's mail may be its only reader. It also explains some of the errors below.
         let removed = RemovedVariables(in: environment)
         if let warning = LostSettings.warning(about: removed, in: settings, replacesFile: config != nil) { StandardError.log(warning) }
         var deployment = try settings.deployment()
+        try settings.refuseUserWithoutPassword(in: deployment)
         deployment.commandTemplate = CommandTemplate(
             config: config, nodeCount: node.count, prefix: prefix, maxTTL: maxTtl, failover: failover)
         guard !isQuiet else { return deployment }
-        if config != nil, let warning = LostSettings.warning(aboutReplacedFileWith: defaultFile.keys(), in: settings) {
-            StandardError.log(warning)
+        if config != nil {
+            let replaced = ReplacedFile(ConfigurationReader(defaultFileIn: environment).outline(), in: environment)
+            if let warning = replaced.warning(for: settings) { StandardError.log(warning) }
         }
-        settings.ignoredUserWarnings(in: deployment).forEach(StandardError.log)
         for node in deployment.endpoints {
             if let warning = NodeWarning(aboutCertificateOf: node), !node.accepts(warning) { StandardError.log("\(node) \(warning)") }
         }

@@ -5,9 +5,9 @@ import RedlockNode
 ///
 /// A run hides its settings and passwords from its command. An inner `redlock` would then fall back on the defaults, and could take
 /// another lock without a word. So the run leaves the names, never the values, in one variable. For REDLOCK_CONFIG it lists the keys of
-/// the file, which tell the inner command what it has lost:
+/// the file, which tell the inner command what it has lost. A shared setting that was not at its default is listed whatever its source:
 ///
-///     _REDLOCK_REMOVED="REDIS_PASSWORD REDLOCK_CONFIG:max-ttl REDLOCK_CONFIG:nodes REDLOCK_PREFIX"
+///     _REDLOCK_REMOVED="REDIS_PASSWORD REDLOCK_CONFIG:nodes REDLOCK_MAX_TTL:set REDLOCK_PREFIX REDLOCK_PREFIX:set"
 struct RemovedVariables {
     /// The name does not begin with REDLOCK_, because an earlier version would warn of it as an unknown setting, and remove it.
     static let variable = "_REDLOCK_REMOVED"
@@ -32,6 +32,11 @@ struct RemovedVariables {
     /// Whether REDLOCK_CONFIG was removed, and its file had this key.
     func contains(fileKey key: String) -> Bool { entries.contains(Self.entry(forFileKey: key)) }
 
+    /// Whether an outer run had a shared setting that was not at its default.
+    func contains(sharedKey key: String) -> Bool { entries.contains(Self.entry(forSharedKey: key)) }
+
+    mutating func insert(sharedKeys: [String]) { entries.formUnion(sharedKeys.map(Self.entry(forSharedKey:))) }
+
     /// Adds the variables that this run removes. Those that are empty have had no effect, and are left out.
     ///
     /// - Parameter fileKeys: the keys in the file of REDLOCK_CONFIG.
@@ -42,4 +47,6 @@ struct RemovedVariables {
     }
 
     private static func entry(forFileKey key: String) -> String { "\(fileVariable):\(key)" }
+
+    private static func entry(forSharedKey key: String) -> String { "\(Setting.variable(key)):set" }
 }

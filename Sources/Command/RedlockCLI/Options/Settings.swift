@@ -28,12 +28,19 @@ struct Settings: Sendable {
     private(set) var values: [String: String] = [:]
     private(set) var configuration = RedlockConfiguration(nodes: [])
     /// The keys that were set after the environment was read, and so override its variables.
-    private var keysAboveEnvironment: Set<String> = []
+    private(set) var keysAboveEnvironment: Set<String> = []
+    /// The keys that command-line options have set.
+    var keysOfOptions: Set<String> = []
+    /// The file of `--config` or REDLOCK_CONFIG, whichever applies.
+    var file: ConfigurationReader?
 
     /// Reads the REDLOCK_ variables. An empty variable counts as unset.
     mutating func read(environment: [String: String]) throws {
         func value(_ name: String) -> String? {
             environment[Setting.variable(name)].flatMap { $0.trimmedSetting.isEmpty ? nil : $0 }
+        }
+        for key in ["nodes", "config"] + Self.accessKeys + Setting.all.map(\.name) {
+            try require(!Setting.hasComment(value(key) ?? "", key: key), "\(Setting.variable(key)) \(Setting.commentRemedy)")
         }
         platformVariable = Setting.platformVariable { environment[$0] }
         let urls = URLList.urls(in: value("nodes") ?? "")
@@ -47,6 +54,7 @@ struct Settings: Sendable {
         for name in Setting.all.map(\.name) {
             if let text = value(name) { try set(name, to: text, at: Setting.variable(name)) }
         }
+        if PassedSettings.hasEmptyPrefix(in: environment) { try set("prefix", to: "", at: Setting.variable("prefix")) }
         keysAboveEnvironment = []
     }
 
@@ -68,7 +76,7 @@ struct Settings: Sendable {
     }
 
     /// The logins and TLS options for a node: its own, and then those of each source in order of precedence.
-    private func access(for node: ListedNode) -> AccessSettings {
+    func access(completing own: AccessSettings) -> AccessSettings {
         var shared = AccessSettings()
         for source in common {
             var lower = source.access
@@ -77,22 +85,23 @@ struct Settings: Sendable {
             if lower.sentinels.password == nil { lower.sentinels.user = nil }
             let listsNode = source.file == nodesSource
             // Within a file, a node's own `tls` replaces the whole common one, whose server name may not fit it.
-            if listsNode, node.access.servers.tls != nil { lower.servers.tls = nil }
-            if listsNode, node.access.sentinels.tls != nil { lower.sentinels.tls = nil }
+            if listsNode, own.servers.tls != nil { lower.servers.tls = nil }
+            if listsNode, own.sentinels.tls != nil { lower.sentinels.tls = nil }
             shared.complete(from: lower, keepingItsUser: listsNode)
         }
-        var access = node.access
+        var access = own
         access.complete(from: shared)
         return access
     }
 
-    /// A warning for each variable that names a user as whom no node logs in, for lack of a password.
-    func ignoredUserWarnings(in deployment: Deployment) -> [String] {
-        guard let variables = common.first(where: { $0.file == nil })?.access else { return [] }
-        return variables.sides.compactMap { scope, side in
+    /// Rejects a variable that names a user without a password, unless all nodes log in as that user anyway.
+    func refuseUserWithoutPassword(in deployment: Deployment) throws {
+        for (scope, side) in common.first(where: { $0.file == nil })?.access.sides ?? [] {
+            guard let user = side.userWithoutPassword else { continue }
             let hosts = scope.isEmpty ? deployment.endpoints : deployment.endpoints.flatMap(\.witnessEndpoints)
-            guard let user = side.userWithoutPassword, !hosts.contains(where: { $0.credentials?.user == user }) else { return nil }
-            return "\(Setting.variable(scope + "user")) is ignored without \(Setting.variable(scope + "password")); set both, or neither"
+            try require(
+                !hosts.isEmpty && hosts.allSatisfy { $0.credentials?.user ?? "default" == user },
+                "\(Setting.variable(scope + "user")) is set without \(Setting.variable(scope + "password")); set both, or neither")
         }
     }
 
@@ -106,7 +115,7 @@ struct Settings: Sendable {
                 "there are no nodes; add --node redis://host:port for each, or list them in REDLOCK_NODES, separated by commas, "
                     + "or in a file for --config" + (platformAdvice ?? ""))
         }
-        var endpoints = try nodes.map { try $0.endpoint(with: access(for: $0)) }
+        var endpoints = try nodes.map { try $0.endpoint(with: access(completing: $0.access)) }
         try require(
             endpoints.count <= NodeSet.capacity,
             "there are \(endpoints.count) nodes; at most \(NodeSet.capacity) are allowed, and 3 or 5 are usual")
@@ -136,7 +145,7 @@ extension Settings {
         return !keysAboveEnvironment.contains(key) && aboveEnvironment.nodesLeaveOpen(key)
     }
 
-    /// Whether a key would take effect, if the file of REDLOCK_CONFIG had it.
+    /// Whether a key would take effect if the file of REDLOCK_CONFIG had it, because no source has set it.
     func wouldUse(defaultFileKey key: String) -> Bool {
         key == "nodes" ? nodes == nil : values[key] == nil && nodesLeaveOpen(key)
     }
@@ -145,7 +154,7 @@ extension Settings {
     private func nodesLeaveOpen(_ key: String) -> Bool {
         guard key == "failover" || Self.accessKeys.contains(key) else { return true }
         // The missing key may be the very reason why there are no usable nodes, as with a certificate that lacks its private key.
-        guard let endpoints = try? nodes?.map({ try $0.endpoint(with: access(for: $0)) }) else { return true }
+        guard let endpoints = try? nodes?.map({ try $0.endpoint(with: access(completing: $0.access)) }) else { return true }
         let sentinels = endpoints.filter { $0.sentinelAccess != nil }.flatMap(\.witnessEndpoints)
         let hosts = key.hasPrefix(Setting.sentinelScope) ? sentinels : endpoints
         let tls = hosts.compactMap(\.tls)

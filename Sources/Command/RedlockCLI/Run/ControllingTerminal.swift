@@ -63,7 +63,8 @@ final class ControllingTerminal {
         guard let loan = loan.take() else { return }
         let owner = tcgetpgrp(descriptor)
         guard owner > 0, owner != getpgrp() else { return }
-        guard owner == loan.borrower || !CommandProcesses.exists(-owner) || isStep(owner) else { return }
+        let isOwnerGone = kill(-owner, 0) != 0 && errno != EPERM
+        guard owner == loan.borrower || isOwnerGone || isStep(owner) else { return }
         var modes = loan.modes
         SignalRelay.withoutTerminalStop {
             guard belongs(to: owner), tcsetpgrp(descriptor, getpgrp()) == 0 else { return }

@@ -3,9 +3,9 @@ import Foundation
 /// The pure state machine of `redlock run`: it takes events and returns the effects that ``RunSession`` performs, in
 /// order.
 ///
-/// The command must end before another client can acquire the lock. When the lock is lost, the command's
-/// process group gets SIGTERM, and SIGKILL after the grace period. The run finishes only when the whole group is gone,
-/// and with it the command's steps in other groups (see ``CommandFamily``).
+/// The command's work (see ``CommandWork``) must end before another client can acquire the lock, so the run finishes only when all of it
+/// is gone. If the command exits by itself, the run waits for the rest. Otherwise, the work gets SIGTERM, and SIGKILL after the grace
+/// period.
 ///
 /// The machine also mirrors job control. A suspended `redlock` extends no lock, so it suspends itself only after all of the command
 /// has stopped, and the command resumes only if the lock is still valid.
@@ -21,8 +21,8 @@ struct RunMachine: Hashable {
         case waiting
         /// A signal interrupted the wait, and the acquisition is being cancelled. Can transition to: finished.
         case leaving(signal: Int32)
-        /// The command has been started under the lock. If `stop` is set, that signal has suspended the command. Can
-        /// transition to: ending, finished.
+        /// The command has been started under the lock. It may have exited, and left work in the background. If `stop` is set, that
+        /// signal has suspended the work. Can transition to: ending, finished.
         case running(stop: Int32?)
         /// The command's process group is being terminated. Once the outcome is set, the command itself has exited and
         /// only its descendants remain. Can transition to: finished.
@@ -51,33 +51,36 @@ struct RunMachine: Hashable {
     private(set) var isAskedToEnd = false
     /// Whether the lease was still valid when the command ended. It may expire after that, while the outcome is written.
     private(set) var hasEndedUnderLock = false
-    /// Whether the command has exited with a status of its own: no signal has killed it, and we were not ending it for its lock.
+    /// Whether the command has exited with a status of its own after a signal or an interrupt, so that its work is being ended.
     private(set) var hasCommandExited = false
-    /// Whether the command was an interactive shell when it was last examined, or could never be examined.
-    private(set) var mayBeInteractiveShell = true
+    /// The outcome of a command that has exited by itself. The run then only waits for its background work.
+    private(set) var ownOutcome: Outcome?
+    /// Whether the command was an interactive shell when it was last examined.
+    private(set) var isInteractiveShell = false
 
     /// The signals that ask a process to end.
     static let endingSignals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
+    /// A stopped process handles SIGTERM only after SIGCONT.
+    private static let termination: [Effect] = [.signalGroup(SIGTERM), .signalGroup(SIGCONT)]
     /// The timeout for cancelling the acquisition. The client's thread may hang, for example if the system refuses it a
     /// resource.
     static let cancellationTimeout = Duration.seconds(5)
     /// How long processes may take to disappear after SIGKILL. Only uninterruptible I/O takes longer.
     static let killTimeout = Duration.seconds(1)
 
-    /// The steps that the ``CommandGuard`` must know: those that we would end if the command exited now.
-    var guardedSteps: GuardedSteps {
-        switch state {
-        case .ending: .all
-        case .running where isAskedToEnd || hasHeardInterrupt: sparesNohupJobs ? .exceptNohupJobs : .all
-        default: .none
-        }
-    }
-
-    /// Whether the command's nohup jobs live on if it exits after an interrupt.
+    /// Whether the programs under nohup count as daemons: after the command's own exit, and for an interactive shell.
     ///
     /// In a shell, Ctrl-C may have been meant for something else, long before its user leaves. In a script, it is meant for the whole work,
     /// and a step may only have inherited its ignored SIGHUP.
-    private var sparesNohupJobs: Bool { mayBeInteractiveShell && !isAskedToEnd }
+    var sparesNohupJobs: Bool {
+        if ownOutcome != nil { return true }
+        guard isInteractiveShell, !isAskedToEnd else { return false }
+        if case .running = state { return true }
+        return hasCommandExited
+    }
+
+    /// Whether the command has exited by itself, and the run is waiting for the rest of its work.
+    var awaitsBackgroundWork: Bool { if case .running = state { ownOutcome != nil } else { false } }
 
     /// Updates the state for one event, and returns the effects that the caller must perform. An event that is
     /// irrelevant in the current state is ignored.
@@ -106,6 +109,7 @@ struct RunMachine: Hashable {
         case (.waiting, .signalled(let number)):
             state = .leaving(signal: number)
             return [.stopWaiting, .armGrace(Self.cancellationTimeout)]
+        case (.running, .signalled(let number)) where ownOutcome != nil: return signalBackgroundWork(number)
         case (.running, .signalled(let number)):
             if Self.endingSignals.contains(number) { isAskedToEnd = true }
             return [.signalGroup(number)]
@@ -138,11 +142,11 @@ struct RunMachine: Hashable {
             return onLost == .ignore ? continueWithoutLock() : [.armGrace(grace), .announceLoss]
 
         case (.running, .childExamined(let isInteractiveShell)):
-            mayBeInteractiveShell = isInteractiveShell
+            self.isInteractiveShell = isInteractiveShell
             return []
-        case (.running, .interruptHeard):
+        case (.running, .interruptHeard) where ownOutcome == nil:
             hasHeardInterrupt = true
-            return [.watchSteps]
+            return [.claimWork]
         case (.running, .interrupted):
             isInterrupted = true
             return []
@@ -151,12 +155,23 @@ struct RunMachine: Hashable {
             hasEndedUnderLock = lockIsValid
             // The command's descendants get the rest of the same grace period.
             state = .ending(.status(ExitStatus.lost), isKilled: isKilled)
-            return (isKilled ? [.armGrace(Self.killTimeout)] : []) + [.watchGroup]
+            return (isKilled ? [.armGrace(Self.killTimeout)] : []) + [.watchWork]
         case (.ending(let outcome, isKilled: false), .graceOver):
             state = .ending(outcome, isKilled: true)
             return [.signalGroup(SIGKILL)] + (outcome == nil ? [] : [.armGrace(Self.killTimeout)])
         case (.ending(let outcome?, isKilled: true), .graceOver): return [.letLockExpire] + finish(outcome)
-        case (.ending(let outcome?, _), .groupGone): return finish(outcome)
+        case (.ending(let outcome?, _), .workGone): return finish(outcome)
+        case (.running, .workGone(let lockIsValid)):
+            guard let ownOutcome else { return [] }
+            hasEndedUnderLock = lockIsValid
+            return lockIsValid ? finish(ownOutcome) : [.announceLateEnd] + finish(.status(ExitStatus.lost))
+        case (.running, .guardDied), (.ending, .guardDied):
+            // The command dies with the guard, and leaves orphans.
+            let claim: [Effect] = ownOutcome == nil && !hasCommandExited ? [.claimWork] : []
+            // No grace is given, because nobody would end the work if this process died too.
+            state = .ending(.status(ExitStatus.lost), isKilled: true)
+            let killing: [Effect] = [.signalGroup(SIGKILL), .watchWork, .announceLoss]
+            return [.armGrace(Self.killTimeout)] + claim + killing
         default: return []
         }
     }
@@ -199,38 +214,65 @@ struct RunMachine: Hashable {
 
     private mutating func childEnded(_ end: Outcome, _ lockIsValid: Bool) -> [Effect] {
         hasEndedUnderLock = lockIsValid
-        hasCommandExited = end.signal == nil
-        let announcement: [Effect] = lockIsValid ? [] : [.announceLateEnd]
         let outcome = lockIsValid ? end : .status(ExitStatus.lost)
         // A script with `set -m` passes the terminal on to a step, and reports that step's Ctrl-C only by its own exit status.
         let reportsCtrlC = usesTerminal && end == .status(128 + SIGINT)
-        // If the command exits by itself, the processes that it leaves in the background are meant to keep running.
-        guard isAskedToEnd || isInterrupted || reportsCtrlC || end.signal != nil else { return announcement + finish(outcome) }
-        // Without the lock, descendants that are stopped must not resume even briefly.
-        state = .ending(outcome, isKilled: !lockIsValid)
-        let sparing: [Effect] = hasCommandExited && sparesNohupJobs ? [.spareNohupJobs] : []
-        guard lockIsValid else {
-            let killing: [Effect] = [.signalGroup(SIGKILL), .watchGroup]
-            return [.armGrace(Self.killTimeout)] + sparing + killing + announcement
-        }
+        guard isAskedToEnd || isInterrupted || reportsCtrlC || end.signal != nil else { return commandExited(outcome, lockIsValid) }
+        hasCommandExited = end.signal == nil
+        // Claiming the work a second time would catch a daemon that the command has started while it cleaned up.
+        let isWarned = isAskedToEnd || (isInterrupted && hasHeardInterrupt)
+        let isExpected = isWarned && (end.signal.map(Self.endingSignals.contains) ?? true)
+        let claim: [Effect] = isExpected ? [] : [.claimWork]
+        guard lockIsValid else { return killLate(after: claim) }
+        state = .ending(outcome, isKilled: false)
         // The terminal sends these signals to the whole group, so the descendants have already received one.
         let isGroupSignalled = isAskedToEnd || isInterrupted || [SIGINT, SIGQUIT, SIGHUP].contains(end.signal)
-        let request: [Effect] = isGroupSignalled ? [] : [.signalGroup(SIGTERM), .signalGroup(SIGCONT)]
-        return [.armGrace(descendantGrace)] + sparing + request + [.watchGroup]
+        let request: [Effect] = isGroupSignalled ? [] : Self.termination
+        return [.armGrace(descendantGrace)] + claim + request + [.watchWork]
     }
 
-    /// Terminates the running command, kills it, or lets it continue without the lock, as `--on-lost` says.
+    /// Keeps the lock for the work that the command has left in the background.
+    private mutating func commandExited(_ outcome: Outcome, _ lockIsValid: Bool) -> [Effect] {
+        ownOutcome = outcome
+        guard lockIsValid else { return onLost == .ignore ? [.announceLateEnd] + finish(outcome) : killLate(after: []) }
+        state = .running(stop: nil)
+        usesTerminal = false
+        return [.awaitBackgroundWork]
+    }
+
+    /// Kills what the command has left after the lock has expired. Processes that are stopped must not resume even briefly.
+    private mutating func killLate(after effects: [Effect]) -> [Effect] {
+        state = .ending(.status(ExitStatus.lost), isKilled: true)
+        let killing: [Effect] = [.signalGroup(SIGKILL), .watchWork, .announceLateEnd]
+        return [.armGrace(Self.killTimeout)] + effects + killing
+    }
+
+    /// Acts in place of the command, which has exited and can neither stop nor end for a signal.
+    private mutating func signalBackgroundWork(_ number: Int32) -> [Effect] {
+        if number == SIGTSTP {
+            state = .running(stop: number)
+            return [.signalGroup(number), .stopAll]
+        }
+        guard Self.endingSignals.contains(number) else { return [.signalGroup(number)] }
+        isAskedToEnd = true
+        state = .ending(.signal(number), isKilled: false)
+        // The background jobs of a script ignore SIGINT and SIGQUIT.
+        return [.armGrace(descendantGrace)] + Self.termination + [.watchWork]
+    }
+
+    /// Terminates the running work, kills it, or lets it continue without the lock, as `--on-lost` says.
     private mutating func end(within grace: Duration) -> [Effect] {
         if onLost == .ignore { return continueWithoutLock() }
         guard onLost == .term, grace > .zero else { return kill() }
-        state = .ending(nil, isKilled: false)
-        // A stopped process handles SIGTERM only after SIGCONT.
-        return [.armGrace(grace), .signalGroup(SIGTERM), .signalGroup(SIGCONT), .announceLoss]
+        state = .ending(ownOutcome.map { _ in .status(ExitStatus.lost) }, isKilled: false)
+        let watching: [Effect] = ownOutcome == nil ? [] : [.watchWork]
+        return [.armGrace(grace)] + Self.termination + watching + [.announceLoss]
     }
 
     private mutating func kill() -> [Effect] {
-        state = .ending(nil, isKilled: true)
-        return [.signalGroup(SIGKILL), .announceLoss]
+        state = .ending(ownOutcome.map { _ in .status(ExitStatus.lost) }, isKilled: true)
+        guard ownOutcome != nil else { return [.signalGroup(SIGKILL), .announceLoss] }
+        return [.armGrace(Self.killTimeout), .signalGroup(SIGKILL), .watchWork, .announceLoss]
     }
 
     /// Lets the command continue without the lock, and announces that once.
@@ -280,12 +322,10 @@ extension RunMachine {
         /// The timer that ``Effect/armGrace(_:)`` started has fired: the time allowed for the command to exit, or for
         /// the wait for the lock to be cancelled, is over.
         case graceOver
-        /// The last process of the command's group and its steps has exited.
-        case groupGone
-    }
-
-    enum GuardedSteps: Hashable {
-        case none, exceptNohupJobs, all
+        /// The last process of the work has exited, after the command itself.
+        case workGone(lockIsValid: Bool)
+        /// Somebody has killed the ``CommandGuard``, so the command's end will not be reported.
+        case guardDied
     }
 
     /// Which job is in the foreground of the controlling terminal.
@@ -302,11 +342,10 @@ extension RunMachine {
         case takeLock
         case stopWaiting
         case startCommand
-        /// Send a signal to the command's process group. SIGKILL also goes to its steps, and SIGCONT undoes ``stopAll``. Before one of
-        /// the `endingSignals`, do as for ``watchSteps``.
+        /// Send a signal to the command's process group. SIGKILL also goes to its steps, and SIGCONT undoes ``stopAll``.
         case signalGroup(Int32)
-        /// Tell the guard the `guardedSteps`, now and whenever they change.
-        case watchSteps
+        /// A signal that did not come from us may be killing parents. Keep their children from passing for daemons.
+        case claimWork
         /// Print that the lock is ending, and what happens to the command.
         case announceLoss
         /// Print that the lock expired before the command exited.
@@ -317,10 +356,10 @@ extension RunMachine {
         /// Start a timer that delivers ``Event/stoppedTooLong(grace:)`` after one ttl, so that a suspended command
         /// cannot keep the lock forever.
         case armSuspensionLimit
-        /// Let the command's nohup jobs live on (see ``CommandFamily``).
-        case spareNohupJobs
-        /// The command has ended: send SIGTERM to its steps, and deliver ``Event/groupGone`` when they and its process group are gone.
-        case watchGroup
+        /// The command has ended: send SIGTERM to its steps, and deliver ``Event/workGone(lockIsValid:)`` when all work is gone.
+        case watchWork
+        /// The command has exited by itself: take the terminal back, and deliver ``Event/workGone(lockIsValid:)`` when all work is gone.
+        case awaitBackgroundWork
         /// Move the command to the terminal's foreground.
         case giveTerminal
         /// Take the terminal back for the rest of our job, and resume that.

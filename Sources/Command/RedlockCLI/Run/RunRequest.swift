@@ -13,10 +13,12 @@ struct RunRequest: Sendable {
     let program: [UInt8]
     /// The argv of the command, beginning with its name.
     let arguments: [[UInt8]]
-    /// The essential keys in the file of REDLOCK_CONFIG. They are read before the lock is taken, because a file system can hang.
-    private let defaultFileKeys = ConfigurationReader(defaultFileIn: ProcessInfo.processInfo.environment).keys()
-        .filter(LostSettings.essential.contains)
+    /// The changes to our environment that hide or pass on our settings. They are made before the lock is taken, because they read a
+    /// file, and a file system can hang.
+    let settingVariables: [String: String?]
 
+    /// The variables that describe the lock to the command.
+    static let ownVariables = ["REDLOCK_RESOURCE", "REDLOCK_FENCING_TOKEN", "REDLOCK_SLOT"]
     /// How long `--try` waits for nodes by default. A job that cron starts has no second chance, so it must outlast a
     /// short stall, and the several attempts that connecting over a slow link takes.
     private static let waitForNodesWithTry = Duration.seconds(10)
@@ -153,13 +155,6 @@ struct RunRequest: Sendable {
             // A permit is a lock whose name ends with its number.
             "REDLOCK_SLOT": command.permits.flatMap { _ in lease.resource.split(separator: "#").last.map(String.init) },
         ]
-        // The command does not inherit our settings and passwords, unless `--pass-nodes` is given.
-        let environment = ProcessInfo.processInfo.environment
-        let ours = environment.keys.filter { $0.hasPrefix("REDLOCK_") } + deployment.passwordVariables
-        let hidden = command.passNodes ? [] : ours.filter { !own.keys.contains($0) }
-        var removed = RemovedVariables(in: environment)
-        removed.insert(hidden, fileKeys: defaultFileKeys)
-        let removals: [(String, String?)] = hidden.map { ($0, nil) } + [(RemovedVariables.variable, removed.value)]
-        return own.merging(removals) { own, _ in own }
+        return own.merging(settingVariables) { own, _ in own }
     }
 }

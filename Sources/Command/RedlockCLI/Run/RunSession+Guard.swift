@@ -1,12 +1,24 @@
-/// Keeps a ``CommandGuard`` alive, and its ``GuardOrders`` up to date.
+import CChild
+import Redlock
+
+/// Keeps the orders of the ``CommandGuard`` up to date, and notices what happens to it.
 extension RunSession {
-    /// Restarts the `CommandGuard` if it was killed. It is a child of this process, so SIGCHLD reports its death at once.
-    func replaceGuard() {
-        guard childGuard?.isGone == true, let another = try? CommandGuard.start(grace: request.timing.grace) else {
-            return
-        }
-        childGuard = another
-        informGuard()
+    /// What the guard is to do if this process dies or stalls now.
+    func guardOrders(for lease: Lease) -> child_orders {
+        // The clock is read first, so that a stall between the two readings makes the deadline earlier.
+        let now = child_now()
+        let validity = lease.remainingValidity
+        // If the lease has ended, this process ends the work itself, and can tell why.
+        if validity > .zero { guardDeadline = now + Int64((validity - request.timing.guardReserve) / .milliseconds(1)) }
+        let grace = guardGivesGrace ? request.timing.grace : .zero
+        return child_orders(
+            deadline: guardDeadline, grace: Int64(grace / .milliseconds(1)), spares_nohup: machine.sparesNohupJobs,
+            listener: terminal?.listener?.process ?? 0)
+    }
+
+    func informGuard() {
+        guard let lease, let child else { return }
+        child.commandGuard.give(guardOrders(for: lease))
     }
 
     func setGuardGrace(_ hasGrace: Bool) {
@@ -14,27 +26,21 @@ extension RunSession {
         informGuard()
     }
 
-    /// Keeps the guard's list of steps fresh from now on, because whoever has asked the run to end may kill this process next.
-    func watchSteps() {
-        let now = ContinuousClock.now
-        watchesStepsSince = now
-        pollSteps(since: now)
-    }
-
-    private func pollSteps(since start: ContinuousClock.Instant) {
-        guard outcome == nil, childGuard != nil, watchesStepsSince == start else { return }
+    /// Passes each extension of the lease on to the guard, well before the guard would act on the old deadline.
+    func keepGuardInformed() {
+        guard outcome == nil else { return }
+        examineChild()
         informGuard()
-        executor.after(GuardOrders.lifetime(after: .now - start)) { self.pollSteps(since: start) }
+        executor.after(request.timing.reserve / 4) { self.keepGuardInformed() }
     }
 
-    /// Sends the guard its present orders. Reads the process table only if they include steps.
-    func informGuard() {
-        guard childGuard != nil else { return }
-        var orders = GuardOrders(hasGrace: guardGivesGrace, terminatesSteps: processes?.hasTerminatedSteps != true)
-        if machine.guardedSteps != .none {
-            orders.steps = processes?.findSteps(exceptNohupJobs: machine.guardedSteps == .exceptNohupJobs) ?? []
+    /// Tells the machine if the guard has acted or died. Call this before any report of the guard, whose signal may have ended the command.
+    func pollGuard() {
+        guard let commandGuard = child?.commandGuard else { return }
+        if commandGuard.pollDeath() {
+            lossExplanation = "the guard process of the lock on \(request.name) was killed"
+            handle(.guardDied)
         }
-        orders.group = processes?.group
-        childGuard?.send(orders)
+        if commandGuard.hasActed { lose("it was not extended while this process was stopped") }
     }
 }

@@ -16,17 +16,16 @@ final class RunSession: @unchecked Sendable {
     let redlock: Redlock
     private let pauseWaiter: PauseWaiter
     let executor = MainThreadExecutor.shared
-    private let terminal = ControllingTerminal()
+    let terminal = ControllingTerminal()
     private(set) var machine: RunMachine
     private var acquisition: Task<Void, Never>?
-    private var lease: Lease?
+    private(set) var lease: Lease?
     private var recorder: RunRecorder?
-    private var child: ChildCommand?
-    var processes: CommandProcesses?
-    var childGuard: CommandGuard?
+    private(set) var child: ChildCommand?
+    var work: CommandWork?
     var guardGivesGrace = true
-    /// When the command was last asked to end or interrupted. Nil before that, and once ``pollGroup(next:)`` follows its steps.
-    var watchesStepsSince: ContinuousClock.Instant?
+    /// When the guard kills the work, by its own clock.
+    var guardDeadline: Int64 = 0
     /// How often the timer has been set, so that one that was replaced is ignored when it fires.
     private var timerGeneration = 0
     private var graceEndsAt = ContinuousClock.now
@@ -34,7 +33,7 @@ final class RunSession: @unchecked Sendable {
     /// has read in that moment, and was stopped for it.
     private var seeksEarlyReadUntil = ContinuousClock.now
     /// The explanation to print if the lock ends before the command.
-    private var lossExplanation: String
+    var lossExplanation: String
     private var isLost = false
     private var letsLockExpire = false
     private var hasAnnouncedLeftovers = false
@@ -64,7 +63,7 @@ final class RunSession: @unchecked Sendable {
         while outcome == nil { executor.runOnce(take(signal:)) }
         reclaimTerminal(restoringModes: outcome != .status(0))
         terminal?.resumeRestOfJob()
-        childGuard?.dismiss()
+        child?.commandGuard.dismiss()
         // The listener ends before the release, whose time must not count as the command's.
         terminal?.stopListening(afterSuccess: false)
         let ending = start { await $0.releaseAndShutDown() }
@@ -74,8 +73,8 @@ final class RunSession: @unchecked Sendable {
         while !isOver {
             executor.runOnce { if RunMachine.endingSignals.contains($0) { ending.cancel() } }
         }
-        childGuard?.reap()
-        OrphanAdoption.reapEnded()
+        child?.commandGuard.reap()
+        CommandGuard.reapEndedChildren()
         RunMessages.finish(within: 2)
         return outcome ?? .status(ExitStatus.lost)
     }
@@ -133,18 +132,22 @@ final class RunSession: @unchecked Sendable {
 
     private func take(signal number: Int32) {
         switch number {
-        case SIGCHLD: pollChild()
+        case SIGCHLD:
+            pollChild()
+            pollWork()
         case InterruptListener.alert:
             examineChild()
             handle(.interruptHeard)
-        case SIGCONT: handle(.continued(lockIsValid: isLockValid))
+        case SIGCONT:
+            pollGuard()
+            handle(.continued(lockIsValid: isLockValid))
         default:
             if number == SIGTTIN || number == SIGTTOU { terminal?.isRestOfJobStopped = true }
             handle(.signalled(number))
         }
     }
 
-    private var isLockValid: Bool { lease?.isValid ?? false }
+    var isLockValid: Bool { lease?.isValid ?? false }
 
     /// How long the command may take to exit after SIGTERM: the configured grace period, or less if the lease ends
     /// sooner, for example after the machine was suspended.
@@ -156,7 +159,7 @@ final class RunSession: @unchecked Sendable {
         return min(request.timing.grace, lease.remainingValidity - request.timing.reserve / 2)
     }
 
-    private func lose(_ reason: String) {
+    func lose(_ reason: String) {
         // A loss after the command has ended must not cut short the tries to store its outcome.
         guard !isLost, outcome == nil else { return }
         isLost = true
@@ -164,25 +167,23 @@ final class RunSession: @unchecked Sendable {
         handle(.lost(grace: graceLeft))
     }
 
-    /// Handles each time that the command has stopped, continued or ended since the last call. Also replaces a dead
-    /// `CommandGuard`.
+    /// Handles each time that the command has stopped, continued or ended since the last call.
     private func pollChild() {
-        examineChild()
+        pollGuard()
         while let child, let event = child.change(foreground: foreground(of: child), lockIsValid: isLockValid) {
+            // The guard may have acted just now.
+            pollGuard()
             if case .childEnded(let end, let lockIsValid) = event, case .running = machine.state {
                 let isSuccess = end == .status(0) && lockIsValid
                 if terminal?.hasInterruptedCommand(afterSuccess: isSuccess) == true { handle(.interrupted) }
             }
             handle(event)
         }
-        if outcome == nil, child != nil { replaceGuard() }
     }
 
     /// Tells the machine whether the command is an interactive shell, which matters only on a terminal.
-    ///
-    /// Linux can tell that until the command is reaped, but macOS only while it lives. So each poll begins with this.
-    private func examineChild() {
-        guard terminal != nil, case .running = machine.state, let child else { return }
+    func examineChild() {
+        guard terminal != nil, case .running = machine.state, machine.ownOutcome == nil, let child else { return }
         guard let dispositions = ProcessEntry(reading: child.group)?.dispositions else { return }
         handle(.childExamined(isInteractiveShell: dispositions.areThoseOfInteractiveShell))
     }
@@ -190,9 +191,10 @@ final class RunSession: @unchecked Sendable {
     /// Tells the machine of stopped members of the command's group. That takes a reading of the process table, so it is done only if
     /// a member may be waiting for the terminal, and only for a command that would not have stopped together with that member.
     private func pollMembers(of child: ChildCommand) {
-        guard let terminal, case .running = machine.state else { return }
+        guard let terminal, case .running = machine.state, machine.ownOutcome == nil else { return }
         guard terminal.isOurs || .now < seeksEarlyReadUntil, child.ignoresSIGTTIN else { return }
-        let signals = child.stopSignalsOfMembers()
+        let members = work?.read().processes.filter { $0.group == child.group && $0.pid != child.group } ?? []
+        let signals = Set(members.filter(\.isStopped).map(\.stopSignal))
         handle(.membersStopped(by: signals, foreground: foreground(of: child), lockIsValid: isLockValid))
     }
 
@@ -205,7 +207,7 @@ final class RunSession: @unchecked Sendable {
     /// Polls until all of the command has stopped, unless it is resumed or ended first. The lock is extended meanwhile.
     private func pollSuspension() {
         guard case .running(_?) = machine.state else { return }
-        switch processes?.pollSuspension() {
+        switch work?.pollSuspension() {
         case .signal: arm(.milliseconds(10)) { $0.pollSuspension() }
         case .complete, nil: handle(.allStopped)
         case .failed:
@@ -215,22 +217,8 @@ final class RunSession: @unchecked Sendable {
         }
     }
 
-    /// Polls with exponential backoff until the command's process group and its steps are gone.
-    private func pollGroup(next delay: Duration) {
-        guard outcome == nil else { return }
-        let hasSurvivors = processes?.pollSurvivors() == true
-        if machine.hasCommandExited, processes?.hasTerminatedSteps == true { announceLeftovers() }
-        guard hasSurvivors else {
-            handle(.groupGone)
-            return
-        }
-        informGuard()
-        executor.after(delay) { self.pollGroup(next: min(delay * 2, .milliseconds(100))) }
-    }
-
-    /// Checks at least once a second that the lease is still being extended, and that the `CommandGuard` is alive. Also polls for what
-    /// no signal reports: on macOS, that the command has resumed; that `fg` has moved a running job to the foreground; and that a
-    /// member of the command's group has asked for the terminal.
+    /// Checks at least once a second that the lease is still being extended. Also polls for what no signal reports: that `fg` has moved a
+    /// running job to the foreground, and that a member of the command's group has asked for the terminal.
     private func watch(_ lease: Lease, _ child: ChildCommand) {
         guard outcome == nil else { return }
         // Normally the client reports the loss first. This deadline covers a client whose thread hangs.
@@ -252,8 +240,11 @@ final class RunSession: @unchecked Sendable {
 
     // MARK: Effects
 
-    private func handle(_ event: RunMachine.Event) {
-        for effect in machine.handle(event) { perform(effect) }
+    func handle(_ event: RunMachine.Event) {
+        let effects = machine.handle(event)
+        // The orders also say which processes the effects spare.
+        informGuard()
+        for effect in effects { perform(effect) }
     }
 
     private func perform(_ effect: RunMachine.Effect) {
@@ -265,14 +256,15 @@ final class RunSession: @unchecked Sendable {
             // The listener would hide that the command runs as another user, and on a Mac take our SIGINT for Ctrl-C.
             if number == SIGKILL || RunMachine.endingSignals.contains(number) { terminal?.listener?.leaveGroup() }
             if number == SIGCONT, machine.state == .running(stop: nil), !isLost { setGuardGrace(true) }
-            if RunMachine.endingSignals.contains(number) { watchSteps() }
-            if machine.hasCommandExited, number == SIGTERM || number == SIGKILL, processes?.hasLeftovers() == true { announceLeftovers() }
-            if processes?.signal(number) == false {
+            // A second SIGTERM would disturb the command's clean-up.
+            if number == SIGTERM, child?.commandGuard.hasActed == true { return }
+            if machine.hasCommandExited, number == SIGTERM || number == SIGKILL, work?.read().isEmpty == false { announceLeftovers() }
+            if work?.signal(number) == false {
                 RunMessages.log(
                     "the command runs as another user, so redlock cannot end it; write sudo redlock run, not redlock run … sudo"
                 )
             }
-        case .watchSteps: watchSteps()
+        case .claimWork: work?.claim()
         case .announceLoss:
             setGuardGrace(false)
             RunMessages.log("\(lossExplanation); \(consequence)")
@@ -292,13 +284,15 @@ final class RunSession: @unchecked Sendable {
                     "the lock on \(session.request.name) is lost: the command was stopped for \(stop)"
                 session.handle(.stoppedTooLong(grace: session.graceLeft))
             }
-        case .spareNohupJobs: processes?.spareNohupJobs()
-        case .watchGroup:
+        case .watchWork:
             terminal?.listener?.leaveGroup()
-            watchesStepsSince = nil
-            processes?.commandDidEnd(graceEndsAt: graceEndsAt)
-            executor.after(.zero) { self.pollGroup(next: .milliseconds(10)) }
-        case .giveTerminal: if let child { terminal?.lend(to: child.group) }
+            work?.commandDidEnd(graceEndsAt: graceEndsAt)
+            executor.after(.zero) { self.keepPollingWork(next: .milliseconds(10), atMost: .milliseconds(100)) }
+        case .awaitBackgroundWork: awaitBackgroundWork()
+        case .giveTerminal:
+            if let child { terminal?.lend(to: child.group) }
+            // The listener may be new.
+            informGuard()
         case .returnTerminal:
             // If the script that called us is stopped too, the shell is taking the terminal just now. And on macOS, two programs that
             // both wait for a key take the terminal from each other without end.
@@ -326,16 +320,16 @@ final class RunSession: @unchecked Sendable {
     }
 
     /// Says once that we end what the command has left. Its user has seen it exit, and may expect those programs to live on.
-    private func announceLeftovers() {
+    func announceLeftovers() {
         guard !hasAnnouncedLeftovers else { return }
         hasAnnouncedLeftovers = true
         RunMessages.log(
             "ending the programs that the command has left, because it has exited after a signal or Ctrl-C; "
-                + "start a program with setsid if it must outlive the lock on \(request.name)")
+                + "start a program with setsid -f if it must outlive the lock on \(request.name)")
     }
 
-    private func reclaimTerminal(restoringModes: Bool = false) {
-        terminal?.reclaim(restoringModes: restoringModes) { processes?.contains(group: $0) == true }
+    func reclaimTerminal(restoringModes: Bool = false) {
+        terminal?.reclaim(restoringModes: restoringModes) { group in work?.read().processes.contains { $0.group == group } == true }
     }
 
     private func takeLock() {
@@ -366,26 +360,24 @@ final class RunSession: @unchecked Sendable {
         // extends the lock.
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV] { signal(number, SIG_DFL) }
         let isInteractive = terminal?.isOurs == true && isatty(0) == 1 && isatty(1) == 1
-        let adoption = OrphanAdoption()
-        var variables = request.variables(of: lease)
-        adoption?.addMark(to: &variables)
+        let variables = request.variables(of: lease)
         // The listener starts first, so that the command gets the terminal without delay.
         if isInteractive { terminal?.startListening() }
         let child: ChildCommand
         do {
-            if request.timing.onLost != .ignore { childGuard = try CommandGuard.start(grace: request.timing.grace) }
-            child = try ChildCommand.start(request.program, request.arguments, variables: variables, guardedBy: childGuard)
+            child = try ChildCommand.start(
+                request.program, request.arguments, variables: variables, needsLock: request.timing.onLost != .ignore,
+                orders: guardOrders(for: lease))
         } catch {
             error.messages.forEach(RunMessages.log)
             handle(.failed(status: error.status))
             return
         }
         self.child = child
-        processes = CommandProcesses(of: child, adoption: adoption) { [unowned self] in
-            [childGuard?.process, terminal?.listener?.process].compactMap(\.self)
-        }
+        work = CommandWork(of: child)
         handle(.started(isInteractive: isInteractive))
         if isInteractive { seeksEarlyReadUntil = .now + .seconds(3) }
+        keepGuardInformed()
         watch(lease, child)
         if let atMost = request.command.atMost {
             executor.after(atMost) {
@@ -403,7 +395,8 @@ final class RunSession: @unchecked Sendable {
         case _ where machine.runsWithoutLock:
             "the command goes on (--on-lost ignore), and may run at the same time as another holder's"
         case .ending(nil, isKilled: false): "the command gets SIGTERM, and SIGKILL in \(max(graceLeft, .zero).text)"
-        case .ending(.some, _): "the programs that the command left get SIGKILL in \(max(graceLeft, .zero).text)"
+        case .ending(_, isKilled: true) where machine.ownOutcome != nil: "the programs that the command left are killed"
+        case .ending(.some, isKilled: false): "the programs that the command left get SIGKILL in \(max(graceLeft, .zero).text)"
         default: "the command is killed"
         }
     }

@@ -30,6 +30,10 @@ struct RunTiming: Sendable, Hashable {
     /// How long before the end of validity the termination of the command must begin.
     var safetyMargin: Duration { grace + reserve }
 
+    /// The time from the guard's SIGKILL to the end of the lease. It is shorter than the half of ``reserve`` that `redlock` leaves at the
+    /// least, so the guard acts only if `redlock` has not.
+    var guardReserve: Duration { reserve / 3 }
+
     private static let leastTTL = Duration.milliseconds(500)
 
     /// Computes when SIGTERM and SIGKILL are sent, and validates the options for that. Stopping the command may take at

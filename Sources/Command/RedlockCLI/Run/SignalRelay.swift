@@ -23,8 +23,8 @@ enum SignalRelay {
     /// Installs a handler that writes each of these signals to a pipe, from which they are read as events. Signals
     /// that were ignored at launch stay ignored, except SIGCHLD, which is needed to wait for children.
     ///
-    /// SIGPIPE is ignored from here on: writing to a killed `CommandGuard` or to a closed standard error must not end
-    /// this process before its command. SwiftNIO ignores it only on Linux.
+    /// SIGPIPE is ignored from here on: writing to a closed standard error must not end this process before its
+    /// command. SwiftNIO ignores it only on Linux.
     static func start(_ signals: [Int32]) throws(CommandFailure) {
         var ends: [Int32] = [-1, -1]
         guard pipe(&ends) == 0 else { throw CommandFailure(lacking: "a pipe for signals", errno) }

@@ -23,7 +23,7 @@ extension RedlockConfiguration {
     public init(configReader: ConfigReader) throws(RedlockError) {
         self.init(nodes: try configReader.nodes())
         for setting in Setting.all {
-            guard let text = configReader.text(setting.name) else { continue }
+            guard let text = try configReader.text(setting.name) else { continue }
             do {
                 try setting.read(text, &self)
             } catch {
@@ -37,7 +37,7 @@ extension RedlockConfiguration {
 extension ConfigReader {
     /// Reads the nodes' URLs, and completes each with the common login and TLS options.
     fileprivate func nodes() throws(RedlockError) -> [RedlockConfiguration.Node] {
-        let urls = URLList.urls(in: text("nodes", isSecret: true) ?? "")
+        let urls = URLList.urls(in: try text("nodes", isSecret: true) ?? "")
         guard !urls.isEmpty else {
             let advice = Setting.platformAdvice(System.variable)
             throw RedlockError(
@@ -57,9 +57,14 @@ extension ConfigReader {
 
     /// Reads a value as text, whatever type its provider gives it; nil if it is missing or blank. A single typed getter
     /// would treat a value of another type as missing.
-    fileprivate func text(_ name: String, isSecret: Bool = false) -> String? {
+    fileprivate func text(_ name: String, isSecret: Bool = false) throws(RedlockError) -> String? {
         let key = ConfigKey(name)
-        if let text = string(forKey: key, isSecret: isSecret) { return text.trimmedSetting.isEmpty ? nil : text }
+        if let text = string(forKey: key, isSecret: isSecret) {
+            guard !Setting.hasComment(text, key: name) else {
+                throw RedlockError(.invalidConfiguration, "\(name) in the configuration \(Setting.commentRemedy)")
+            }
+            return text.trimmedSetting.isEmpty ? nil : text
+        }
         if let number = int(forKey: key, isSecret: isSecret) { return "\(number)" }
         if let number = double(forKey: key, isSecret: isSecret) { return "\(number)" }
         if let flag = bool(forKey: key, isSecret: isSecret) { return "\(flag)" }
@@ -70,12 +75,14 @@ extension ConfigReader {
     private func accessSettings() throws(RedlockError) -> AccessSettings {
         let access: AccessSettings
         do {
-            access = try AccessSettings { scope, key in text(scope + key, isSecret: !key.hasPrefix("tls.")) }
+            access = try AccessSettings { scope, key in try text(scope + key, isSecret: !key.hasPrefix("tls.")) }
+        } catch let error as RedlockError {
+            throw error
         } catch {
             throw RedlockError(.invalidConfiguration, "the configuration cannot be used: \(error)")
         }
         for (scope, side) in access.sides where side.password == nil {
-            for name in ["user", "password-env", "password-file"] where text(scope + name, isSecret: true) != nil {
+            for name in ["user", "password-env", "password-file"] where try text(scope + name, isSecret: true) != nil {
                 throw RedlockError(
                     .invalidConfiguration,
                     "\(scope)\(name) is in the configuration, but \(scope)password is not; add it from a provider of secrets")

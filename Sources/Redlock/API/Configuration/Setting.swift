@@ -97,6 +97,18 @@ package struct Setting: Sendable {
         return text
     }
 
+    /// Whether the value of a variable has a comment in it, as after `REDLOCK_PREFIX=shop: # as in the service` in the environment file
+    /// of Docker or systemd. That is a `#` next to white space, unless the whole value is in quotes.
+    ///
+    /// A password may contain anything, and a holder name such as `worker #3` decides nothing.
+    package static func hasComment(_ text: String, key: String) -> Bool {
+        guard key != "holder-name", !key.hasSuffix("password"), text.utf8.contains(UInt8(ascii: "#")) else { return false }
+        return text.contains(/\s#|#\s/) && text.wholeMatch(of: /\s*("[^"]*"|'[^']*')\s*/) == nil
+    }
+
+    /// What follows the name of a setting that `hasComment`. The value is left out, because it may be a URL with a password.
+    package static let commentRemedy = "has a comment in its value; move the comment to a line of its own"
+
     /// The names of the TLS options that apply to all nodes, which are nested under the key `tls`.
     package static let tlsNames = ["ca", "cert", "key", "server-name", "min-version"]
 

@@ -94,6 +94,8 @@ import Testing
             (["nodes": list("redis://a"), "max-ttl": 60], "max-ttl is \"60\" in the configuration; write a number and a unit"),
             (["nodes": list("redis://a"), "lanes": list("1", "2")], "lanes is \"1,2\""),
             (["nodes": list("redis://a"), "prefix": "lo\rcks:"], "it has a control character in it; remove that"),
+            (["nodes": list("redis://a"), "prefix": "shop:  # as in the service"], "prefix in the configuration has a comment"),
+            (["nodes": list("redis://a"), "user": "u # ours", "password": "p"], "user in the configuration has a comment"),
             (["nodes": list("redis://a"), "failover": "2h"], "0s to 1h"),
             (["nodes": list("redis://a"), "quarantine": 2], "write true or false"),
             (["nodes": list("rediss://a"), "tls.min-version": 1.1], "write 1.2 or 1.3"),

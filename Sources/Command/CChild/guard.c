@@ -1,0 +1,299 @@
+// The *guard* stands between `redlock` and the command, and ends the work if `redlock` dies, or stalls until the lease nearly expires.
+//
+// It is the command's parent, and on Linux also adopts the command's orphans. So every descendant stays within its reach, whatever
+// happens to `redlock`. It has a process group of its own, which the signals for the job of `redlock` miss.
+#include "internal.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/select.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#endif
+
+/// Milliseconds between two looks at the orphans, and at the clock, which jumps when the machine resumes.
+enum { TICK = 100 };
+/// Milliseconds between two looks at work that is ending.
+enum { ENDING_TICK = 20 };
+/// For how many milliseconds SIGKILL is repeated. What is left then is another user's, or hangs in the kernel.
+enum { KILL_LIMIT = 3000 };
+
+/// A command that signals its parent means `redlock`.
+static const int forwarded_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGWINCH, SIGTSTP};
+
+/// Set only in the guard.
+static struct child_run *own_run;
+static bool adopts_orphans;
+
+long long child_now(void) {
+    struct timespec now;
+#ifdef __linux__
+    clock_gettime(CLOCK_BOOTTIME, &now);
+#else
+    clock_gettime(CLOCK_MONOTONIC, &now);
+#endif
+    return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
+}
+
+static long long least(long long one, long long other) { return one < other ? one : other; }
+
+/// Makes this process the parent of its orphaned descendants. Returns false where the system cannot.
+static bool adopt_orphans(void) {
+#ifdef __linux__
+    return prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0;
+#else
+    return false;
+#endif
+}
+
+// MARK: In the guard
+
+static void signal_redlock(int number) {
+    int saved = errno;
+    if (getppid() == own_run->redlock) kill(own_run->redlock, number);
+    errno = saved;
+}
+
+static void wake_up(int number) { (void)number; }
+
+/// Reaps the children that have ended, and reports to `redlock`. Exits when no descendant is left.
+static void reap(struct child_run *run) {
+    bool has_news = false;
+    int status;
+    pid_t child;
+    while ((child = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)) > 0) {
+        bool is_end = WIFEXITED(status) || WIFSIGNALED(status);
+        if (is_end) run->sightings[child] = 0;
+        if (child == run->command && !run->has_ended) {
+            run->has_exited = WIFEXITED(status);
+            run->has_ended = is_end;
+            run->status = status;
+            has_news = true;
+        }
+        has_news |= is_end && run->has_ended;
+    }
+    if (child < 0 && errno == ECHILD && adopts_orphans) {
+        run->is_over = true;
+        _exit(0);
+    }
+    if (has_news) signal_redlock(SIGCHLD);
+}
+
+static void sight(struct child_run *run, pid_t child) {
+    if (child < PID_LIMIT && run->sightings[child] < SETTLED) run->sightings[child]++;
+}
+
+/// Counts a sighting of each child, and returns the milliseconds until the next count. No signal tells of an adoption.
+static int sight_orphans(struct child_run *run) {
+    char text[4096];
+    snprintf(text, sizeof text, "/proc/self/task/%d/children", run->guard);
+    int file = open(text, O_RDONLY);
+    if (file < 0) {
+        // Some kernels lack that file, and the whole table costs much more.
+        struct child_table table = child_read_table();
+        for (int index = 0; index < table.count; index++) {
+            if (table.rows[index].parent == run->guard) sight(run, table.rows[index].pid);
+        }
+        free(table.rows);
+        return 10 * TICK;
+    }
+    pid_t child = 0;
+    for (ssize_t count; (count = read(file, text, sizeof text)) > 0;) {
+        for (char *byte = text; byte < text + count; byte++) {
+            if (*byte == ' ') sight(run, child);
+            child = *byte == ' ' ? 0 : child * 10 + *byte - '0';
+        }
+    }
+    close(file);
+    return TICK;
+}
+
+/// Sleeps until a signal arrives, for at most this time. Returns true at once if `redlock` is gone, unless `watches_redlock` is false.
+static bool sleep_for(long long milliseconds, bool watches_redlock) {
+    sigset_t blocked;
+    sigfillset(&blocked);
+    sigdelset(&blocked, SIGCHLD);
+    for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) sigdelset(&blocked, forwarded_signals[index]);
+    fd_set input;
+    FD_ZERO(&input);
+    FD_SET(0, &input);
+    struct timespec time = {0, milliseconds > 0 ? milliseconds * 1000000 : 0};
+    // Standard input is a pipe to which nobody writes, so only its end makes it readable.
+    return pselect(1, watches_redlock ? &input : NULL, NULL, NULL, &time, &blocked) > 0;
+}
+
+/// Reaps, and returns whether work is left. `has_group` receives whether some of it is in the command's group.
+static bool has_work(struct child_run *run, bool *has_group) {
+    reap(run);
+    struct child_work work = child_find_work(run);
+    free(work.table.rows);
+    *has_group = work.has_group;
+    return work.has_group || work.has_steps;
+}
+
+/// The steps get SIGTERM only once the command's group is gone: a supervisor stops its own workers first, and a script would answer
+/// the end of one step by starting the next.
+static void end_work(struct child_run *run) {
+    bool has_group;
+    reap(run);
+    if (run->has_exited) run->guard_spares_nohup = true;
+    // If a signal has just killed the command, its steps in other sessions look like daemons until they are claimed.
+    if (run->has_ended && !run->has_exited && !run->has_claims) child_claim_work(run);
+    if (run->has_ended && !has_work(run, &has_group)) return;
+    run->has_acted = true;
+    signal_redlock(SIGCHLD);
+    long long grace_end = least(child_now() + run->grace, run->deadline);
+    if (child_now() < grace_end) {
+        child_ask_group_to_end(run, SIGTERM);
+        child_signal_group(run, SIGCONT);
+    }
+    while (child_now() < grace_end) {
+        if (!has_work(run, &has_group)) return;
+        if (!has_group) child_terminate_steps(run);
+        sleep_for(least(ENDING_TICK, grace_end - child_now()), false);
+    }
+    long long limit = child_now() + KILL_LIMIT;
+    do {
+        child_kill_work(run);
+        sleep_for(ENDING_TICK, false);
+    } while (has_work(run, &has_group) && child_now() < limit);
+}
+
+static _Noreturn void watch(struct child_run *run) {
+    struct sigaction action = {0};
+    action.sa_handler = signal_redlock;
+    for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) sigaction(forwarded_signals[index], &action, NULL);
+    action.sa_handler = wake_up;
+    sigaction(SIGCHLD, &action, NULL);
+    bool must_end_work = run->needs_lock, is_redlock_gone = false;
+    for (long long next_sighting = child_now() + TICK;;) {
+        reap(run);
+        long long time_left = must_end_work ? run->deadline - run->grace - child_now() : TICK;
+        if (must_end_work && (is_redlock_gone || time_left <= 0)) {
+            must_end_work = false;
+            end_work(run);
+        }
+        if (is_redlock_gone) _exit(0);
+        if (adopts_orphans && !run->has_ended && child_now() >= next_sighting) next_sighting = sight_orphans(run) + child_now();
+        is_redlock_gone = sleep_for(least(TICK, time_left), true);
+    }
+}
+
+/// Tells `redlock` why the command has not started.
+static _Noreturn void fail(int result, int error) { _exit(write(result, &error, sizeof error) == sizeof error ? 127 : 126); }
+
+/// - Parameters:
+///   - lifeline: a pipe that ends when `redlock` is gone.
+///   - result: a pipe for an errno value. A successful exec closes it.
+static _Noreturn void become_guard(
+    struct child_run *run, const char *path, char **arguments, char **environment, unsigned ignored, int lifeline, int result) {
+    own_run = run;
+    run->root = run->guard = getpid();
+    child_leave_group(0);
+    child_rename(GUARD_NAME);
+    adopts_orphans = adopt_orphans();
+    if (getppid() != run->redlock) _exit(0);
+    // The command waits until the guard has closed its descriptors. A guard that it stopped earlier would keep `redlock` waiting.
+    int gate[2], error = child_open_pipe(gate);
+    if (error) fail(result, error);
+    pid_t command = child_fork();
+    if (command < 0) fail(result, errno);
+    if (command == 0) {
+        child_leave_group(ignored);
+#ifdef __linux__
+        // This ends at least the command itself if `redlock` and the guard are killed together.
+        if (run->needs_lock) prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
+#endif
+        close(gate[1]);
+        for (char byte; read(gate[0], &byte, 1) < 0 && errno == EINTR;) {}
+        if (getppid() != run->guard) fail(result, EAGAIN);
+        // `redlock` may have stalled since the grant.
+        if (run->needs_lock && child_now() >= run->deadline) kill(getpid(), SIGKILL);
+        fail(result, child_execute(path, arguments, environment, run->redlock));
+    }
+    setpgid(command, command);
+    run->group = run->command = command;
+    struct child_process own;
+    if (child_read_process(run->guard, &own)) run->guard_start = own.start;
+    close(result);
+    // The caller and the nodes must notice when `redlock` closes its output or a socket.
+    child_keep_only(lifeline);
+    watch(run);
+}
+
+// MARK: In redlock
+
+/// Forks the guard, and waits until the command has started. Returns 0 or an errno value.
+static int start_guard(struct child_run *run, const char *path, char **arguments, char **environment, unsigned ignored, int lifeline[2]) {
+    int result[2], error = child_open_pipe(result);
+    if (error) return error;
+    pid_t guard = child_fork();
+    if (guard == 0) {
+        close(lifeline[1]);
+        become_guard(run, path, arguments, environment, ignored, lifeline[0], result[1]);
+    }
+    if (guard < 0) error = errno;
+    close(result[1]);
+    if (guard > 0) {
+        while (read(result[0], &error, sizeof error) < 0 && errno == EINTR) {}
+        // Somebody has killed the guard.
+        if (!error && run->command == 0) error = EAGAIN;
+        if (error) {
+            kill(guard, SIGKILL);
+            while (waitpid(guard, NULL, 0) < 0 && errno == EINTR) {}
+        }
+    }
+    close(result[0]);
+    return error;
+}
+
+int child_start(
+    const char *path, char **arguments, char **environment, unsigned ignored, bool needs_lock, struct child_orders orders,
+    struct child_run **started) {
+    struct child_run *run = mmap(NULL, sizeof *run, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANON | MAP_NORESERVE, -1, 0);
+    if (run == MAP_FAILED) return errno;
+    run->redlock = getpid();
+    run->needs_lock = needs_lock;
+    run->inherits_ignored_hang_up = ignored >> SIGHUP & 1;
+    run->status = -1;
+    run->generation = 1;
+    child_give_orders(run, orders);
+    // If the guard is killed, its children come to us.
+    adopt_orphans();
+    int lifeline[2], error = child_open_pipe(lifeline);
+    if (!error) {
+        error = start_guard(run, path, arguments, environment, ignored, lifeline);
+        close(lifeline[0]);
+        if (error) close(lifeline[1]);
+    }
+    if (error) munmap(run, sizeof *run);
+    else *started = run;
+    return error;
+}
+
+pid_t child_guard(struct child_run *run) { return run->guard; }
+
+pid_t child_command(struct child_run *run) { return run->command; }
+
+void child_give_orders(struct child_run *run, struct child_orders orders) {
+    // The deadline comes first, so that the guard never subtracts a new grace from an old deadline.
+    run->deadline = orders.deadline;
+    run->grace = orders.grace;
+    run->spares_nohup = orders.spares_nohup;
+    run->listener = orders.listener;
+}
+
+int child_take_status(struct child_run *run) { return atomic_exchange(&run->status, -1); }
+
+bool child_guard_has_acted(struct child_run *run) { return run->has_acted; }
+
+bool child_is_over(struct child_run *run) { return run->is_over; }
+
+void child_succeed_guard(struct child_run *run) { run->root = run->redlock; }

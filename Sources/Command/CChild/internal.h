@@ -1,0 +1,110 @@
+#ifndef CHILD_INTERNAL_H
+#define CHILD_INTERNAL_H
+
+#include "child.h"
+
+#include <stdint.h>
+
+// Other threads may have held locks at the time of a fork, so a forked process must not use stdio streams or the environment. It may
+// allocate: glibc, musl and Darwin all keep malloc usable across a fork.
+
+/// The guard's process name. It does not contain "redlock", so that `pkill -9 redlock` leaves the guard to end the work.
+#define GUARD_NAME "lock-guard"
+
+/// No system has higher process IDs.
+#define PID_LIMIT (1 << 22)
+
+/// How often the guard must have seen an orphan before that counts as having detached on purpose.
+enum { SETTLED = 2 };
+
+struct child_run {
+    // Constant once the command has started.
+    pid_t redlock, guard, command;
+    long long guard_start;
+    bool needs_lock, inherits_ignored_hang_up;
+
+    // The fields of `child_orders`.
+    _Atomic long long deadline, grace;
+    _Atomic bool spares_nohup;
+    _Atomic pid_t listener;
+
+    // The guard's reports.
+    _Atomic int status;
+    _Atomic bool has_ended, has_exited, has_acted, is_over;
+    /// Set if the guard acts after the command has exited by itself, which a stalled `redlock` does not know yet.
+    _Atomic bool guard_spares_nohup;
+
+    /// The process that adopts the command's orphans.
+    _Atomic pid_t root;
+    /// 0 once the command's group is gone, because its number may then become another group's.
+    _Atomic pid_t group;
+    _Atomic bool has_claims, has_terminated_steps;
+    /// Only the claims of this generation count.
+    _Atomic uint32_t generation;
+
+    // These are indexed by process ID, so that two processes can write them without a lock. Only the pages in use take memory.
+    struct {
+        uint32_t generation, start;
+    } claims[PID_LIMIT];
+    /// How often the guard has seen each of its present children, up to `SETTLED`.
+    uint8_t sightings[PID_LIMIT];
+};
+
+// MARK: fork.c
+
+/// Opens a pipe whose ends close on exec. Returns 0 or an errno value.
+int child_open_pipe(int ends[2]);
+
+/// Forks with all signals blocked in the child.
+pid_t child_fork(void);
+
+/// Moves a forked process into a new process group, and resets its signal dispositions to the default, except for those in the bit
+/// mask `ignored`.
+void child_leave_group(unsigned ignored);
+
+/// Makes a descriptor the standard input of a forked process, and closes all others.
+void child_keep_only(int descriptor);
+
+/// Replaces the name and the arguments that `ps` shows for this process, as far as the system allows.
+void child_rename(const char *name);
+
+// MARK: exec.c
+
+/// Executes the command in a forked process. Returns only on failure, with an errno value.
+int child_execute(const char *path, char **arguments, char **environment, pid_t redlock);
+
+// MARK: process_table.c
+
+struct child_table child_read_table(void);
+
+/// The index of a process in a table, or -1.
+int child_index(struct child_table table, pid_t process);
+
+/// The process ID that the system has given out last, or `PID_LIMIT` if that is unknown.
+pid_t child_last_pid(void);
+
+/// Whether a shell has started a process, or one of its ancestors, through nohup. bash and zsh note that in the variable `_`.
+bool child_has_nohup_variable(pid_t process);
+
+// MARK: work_rule.c
+
+/// What is known and concluded about one row of a table.
+struct verdict {
+    /// Whether the process itself was work when the run began to end, and whether its session had work then.
+    bool is_claimed, has_claimed_session;
+    /// Whether the process may have lost its parent to the event that ends the run.
+    bool is_fresh_orphan;
+    /// Set only while such programs are spared.
+    bool is_under_nohup;
+    bool is_descendant, is_spared, is_work;
+};
+
+/// Sets `is_descendant`.
+void child_mark_descendants(const struct child_run *run, struct child_table table, struct verdict *verdicts);
+
+/// Sets `is_spared` and `is_work`.
+///
+/// - Parameter sessions: room for as many sessions as the table has rows, and one more.
+void child_mark_work(const struct child_run *run, pid_t session, struct child_table table, struct verdict *verdicts, pid_t *sessions);
+
+#endif

@@ -1,0 +1,92 @@
+import CommandOutput
+import Foundation
+import Redlock
+import RedlockNode
+
+/// The changes to the environment with which a run passes its settings on to its command, or hides them. A nil value removes a variable.
+struct PassedSettings {
+    let settings: Settings
+    let environment: [String: String]
+
+    /// Says that an empty REDLOCK_PREFIX overrides the file, as `--prefix ''` has done. An empty variable otherwise counts as unset.
+    private static let emptyPrefixVariable = "_REDLOCK_EMPTY_PREFIX"
+
+    static func hasEmptyPrefix(in environment: [String: String]) -> Bool {
+        environment[emptyPrefixVariable] != nil && environment[Setting.variable("prefix")] == ""
+    }
+
+    /// Removes the settings and passwords, and leaves their names in ``RemovedVariables``.
+    func hiding(passwordVariables: [String]) -> [String: String?] {
+        let hidden = environment.keys.filter { $0.hasPrefix("REDLOCK_") } + passwordVariables
+        let fileKeys = ConfigurationReader(defaultFileIn: environment).outline().values.keys
+        var removed = RemovedVariables(in: environment)
+        removed.insert(
+            hidden.filter { !RunRequest.ownVariables.contains($0) },
+            fileKeys: fileKeys.filter { LostSettings.essential.contains($0) && !LostSettings.shared.contains($0) })
+        removed.insert(sharedKeys: LostSettings.sharedKeys(changedBy: settings.values))
+        var changes: [String: String?] = [RemovedVariables.variable: removed.value]
+        for name in hidden + [Self.emptyPrefixVariable] { changes.updateValue(nil, forKey: name) }
+        return changes
+    }
+
+    /// Makes an inner `redlock` without options arrive at our settings.
+    ///
+    /// Options become variables, and the file becomes REDLOCK_CONFIG. That file ranks below the variables, so those that it has overridden
+    /// get its values. No other value of the file becomes a variable, which would override an inner command's own REDLOCK_CONFIG. The
+    /// exception is a file that cannot be read again, such as a pipe.
+    func passing() throws -> [String: String?] {
+        let isFileLost = settings.file?.isRegularFile == false
+        var values: [String: String?] = [:]
+        func needsVariable(_ key: String) -> Bool {
+            let isOverridden = settings.keysAboveEnvironment.contains(key) && environment[Setting.variable(key)] != nil
+            return isFileLost || isOverridden || settings.keysOfOptions.contains(key)
+        }
+        if let file = settings.file { values.updateValue(isFileLost ? nil : Self.absolute(file.path), forKey: "config") }
+        for (key, text) in settings.values where needsVariable(key) { values[key] = text.trimmedSetting }
+        if needsVariable("nodes") { values.updateValue(try urls(isFileLost: isFileLost), forKey: "nodes") }
+        for group in accessGroups where isFileLost || group.keys.contains(where: { environment[Setting.variable($0)] != nil }) {
+            values.merge(group) { $1 }
+        }
+        var changes: [String: String?] = [RemovedVariables.variable: RemovedVariables(in: environment).value]
+        for (key, text) in values { changes.updateValue(text.map { Self.variableText($0, key: key) }, forKey: Setting.variable(key)) }
+        if values["prefix"] == "" { changes[Self.emptyPrefixVariable] = "1" }
+        return changes
+    }
+
+    /// The value of REDLOCK_NODES; nil if only the file can list the nodes.
+    private func urls(isFileLost: Bool) throws -> String? {
+        let nodes = settings.nodes ?? []
+        guard isFileLost || !nodes.contains(where: \.hasOwnAccess) else { return nil }
+        let urls = nodes.map(\.text.trimmedSetting)
+        let list = urls.joined(separator: ",")
+        try require(URLList.urls(in: list) == urls, "--pass-nodes cannot list these URLs in REDLOCK_NODES; percent-encode their passwords")
+        return list
+    }
+
+    /// The login and TLS options for all nodes, in groups of keys that only make sense together. Without a file, their variables
+    /// are right as they are.
+    private var accessGroups: [[String: String?]] {
+        guard settings.file != nil else { return [] }
+        return settings.access(completing: AccessSettings()).sides.flatMap { scope, side -> [[String: String?]] in
+            let tls = side.tls
+            let login: [String: String?] = [scope + "user": side.user, scope + "password": side.password]
+            let certificate: [String: String?] = [scope + "tls.cert": tls?.certificateFile, scope + "tls.key": tls?.keyFile]
+            let version: String? = tls?.oldestVersion == .tls13 ? "1.3" : nil
+            let others: [[String: String?]] = [
+                [scope + "tls.ca": tls?.caFile], [scope + "tls.server-name": tls?.serverName], [scope + "tls.min-version": version],
+            ]
+            return ([login, certificate] + others).filter { group in group.values.contains { $0 != nil } }
+        }
+    }
+
+    /// The command may change its directory. Links stay, because the paths in the file are relative to the link's folder.
+    private static func absolute(_ path: String) -> String {
+        path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
+    }
+
+    /// Quotes a value that would otherwise be taken for one with a comment.
+    private static func variableText(_ text: String, key: String) -> String {
+        guard Setting.hasComment(text, key: key) else { return text }
+        return text.contains("\"") ? "'\(text)'" : "\"\(text)\""
+    }
+}

@@ -1,0 +1,116 @@
+import Foundation
+import RedisServers
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// However a run ends, no descendant works beside the next holder, and its daemons live on.
+    @Suite("The work of redlock run", .takesTurns, .timeLimit(.minutes(10)), .enabled(if: Machine.hasProc, "needs Linux"))
+    struct RunWorkTests {
+        /// How the script under the lock starts its work.
+        enum Job: String, CaseIterable {
+            case step = "timeout 200 sh work; true"
+            /// As under `su -c`.
+            case session = "setsid sh work; true"
+            case deafSession = #"setsid sh -c "trap '' TERM; . ./work"; true"#
+            case orphanInSession = "setsid sh -c '(sh work &); while [ -f job ]; do sleep 0.1; done'; true"
+            case orphanWithoutVariables = "(env -i timeout 200 sh work &); sleep 200"
+            case nested = "./redlock run inner-$$ -- sh -c 'setsid -f sh daemon; setsid sh work; true'; true"
+            case background = "nohup sh daemon >/dev/null 2>&1 & sh work &"
+        }
+
+        enum Ending: CaseIterable {
+            case term, killed, stopped, timeLimit, scriptKilled, guardKilled
+        }
+
+        private static let all: [(Job, Ending)] = Job.allCases.flatMap { job in Ending.allCases.map { (job, $0) } }
+            .filter { $0 != (.background, .scriptKilled) }
+
+        private static let sample: [(Job, Ending)] = [
+            (.session, .term), (.session, .scriptKilled), (.deafSession, .stopped), (.orphanInSession, .timeLimit),
+            (.orphanWithoutVariables, .killed), (.nested, .guardKilled), (.background, .killed), (.background, .term),
+        ]
+
+        /// Both end when the test removes its folder.
+        private static let files = [
+            "work": "while [ -f job ]; do echo old >>log; sleep 0.1; done",
+            "daemon": "echo $$ >>daemons; while [ -f job ]; do sleep 0.5; done",
+        ]
+
+        @Test func `the work ends before the next holder begins, and daemons live on`() async throws {
+            try await withRedisServer { server in
+                let program = Program(trusting: [server.url])
+                await withTaskGroup(of: Void.self) { group in
+                    for (index, (job, ending)) in (LongChecks.isNightly ? Self.all : Self.sample).enumerated() {
+                        // A case mostly waits for a lock to expire, so several run at once.
+                        if index >= 8 { await group.next() }
+                        group.addTask {
+                            do { try await Self.run(job, ending, program) } catch { Issue.record(error, "\(job)/\(ending)") }
+                        }
+                    }
+                }
+            }
+        }
+
+        private static func run(_ job: Job, _ ending: Ending, _ program: Program) async throws {
+            let lock = UUID().uuidString
+            var files = files
+            files["job"] = "echo $$ >script; setsid -f sh daemon; " + job.rawValue
+            let limit = ending == .timeLimit ? "--at-most 3s" : ""
+            let line = "exec ./redlock run \(lock) --ttl 5s --pass-nodes \(limit) -- bash job"
+            try await SupervisedRun.with(program, line: line, files: files) { run in
+                // A daemon must have detached a moment before a signal that comes without warning.
+                try await run.wait(for: 10, in: "log")
+                let daemons = run["daemons"].compactMap { pid_t($0) }
+                switch ending {
+                case .term: run.signal(SIGTERM)
+                case .killed: run.signal(SIGKILL, toGroup: true)
+                case .stopped: run.signal(SIGSTOP)
+                case .timeLimit: break
+                case .scriptKilled: kill(try await run.pid(in: "script"), SIGKILL)
+                case .guardKilled: kill(try await run.commandGuard(), SIGKILL)
+                }
+                let log = run.folder.appending(path: "log").path
+                let next = try await program("run", lock, "--wait=60s", "--", "sh", "-c", #"echo new >>"$0"; sleep 0.3"#, log)
+                #expect(next.status == 0, "\(job)/\(ending): the lock stays taken")
+                #expect(run["log"].last == "new", "\(job)/\(ending): the job works beside the next holder")
+                run.signal(SIGCONT)
+                #expect(await run.process.waitUntilGone(seconds: 60))
+                if [.stopped, .timeLimit, .guardKilled].contains(ending) { #expect(run.process.exitCode == 70, "\(job)/\(ending)") }
+                #expect(try ProcessTable.alive(among: daemons).count == daemons.count, "\(job)/\(ending): a daemon has ended")
+            }
+        }
+
+        @Test(arguments: [("", "sh waiting &"), ("", "echo | tee >(sh waiting)"), ("trap '' HUP;", "sh waiting &")])
+        func `the lock is kept for background work, and one line says so`(caller: String, job: String) async throws {
+            let files = ["job": job + "\nexit 3", "waiting": "while [ -f job ] && [ ! -f over ]; do sleep 0.05; done; echo done >log"]
+            try await withRedisServer { server in
+                let line = "\(caller) exec ./redlock run x --quiet -- bash job"
+                try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: files) { run in
+                    func announcements() -> Int { run["output"].count { $0.contains("keeping the lock on x and waiting for ") } }
+                    try await eventually("the line") { announcements() > 0 || !run.process.isRunning }
+                    #expect(try await server.cli("EXISTS", "x") == "1")
+                    try Data().write(to: run.folder.appending(path: "over"))
+                    #expect(await run.process.waitUntilGone(seconds: 60))
+                    #expect(run.process.exitCode == 3 && run["log"] == ["done"] && announcements() == 1)
+                }
+            }
+        }
+
+        /// `timeout` sets a handler for SIGHUP, as many servers do.
+        @Test(arguments: [
+            "setsid sh daemon &", "nohup sh daemon &", "nohup timeout 200 sh daemon &", "trap 'setsid -f sh daemon; exit' TERM; kill $PPID",
+        ])
+        func `a daemon is not waited for`(job: String) async throws {
+            let files = Self.files.merging(["job": job + "\nuntil [ -s daemons ]; do sleep 0.2; done"]) { $1 }
+            try await withRedisServer { server in
+                let line = "exec ./redlock run x -- bash job"
+                try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: files) { run in
+                    #expect(await run.process.waitUntilGone(seconds: 60))
+                    let daemon = try await run.pid(in: "daemons")
+                    #expect(try ProcessTable.alive(among: [daemon]) == [daemon])
+                }
+            }
+        }
+    }
+}
