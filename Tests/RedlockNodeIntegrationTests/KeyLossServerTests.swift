@@ -1,8 +1,10 @@
+import Foundation
 import RedisServers
 import RedlockCore
-import RedlockNode
 import TestSupport
 import Testing
+
+@testable import RedlockNode
 
 /// What real servers report about evictions and flushes (Protocol.md#evictions-and-flushes).
 @Suite("Servers that lose keys", .takesTurns, .timeLimit(.minutes(2)))
@@ -58,6 +60,29 @@ struct KeyLossServerTests {
             try await node.client.admitAfterKeyLoss(timeout: .seconds(30))
             #expect(try await node.ask(.acquire("locks:admitted", .random())) == .granted())
             #expect(try await causeForNewClient(at: server.url) == nil)
+        }
+    }
+
+    @Test("a holder knows of an eviction by the time that its extension is answered")
+    func extensionAfterEviction() async throws {
+        try await withVotingNode { server, node in
+            for command in [["SETRANGE", "ballast", "16000000", "x"], ["DEL", "ballast"]] { try await server.perform(command) }
+            #expect(try await node.ask(.extend("locks:k", .random())) == .restored)
+            #expect(try await node.onLoop { $0.mayHaveLostKeys(at: BootClock.now()) })
+        }
+    }
+
+    @Test("a handover counts without another check only on a server that can't evict", arguments: ["noeviction", "volatile-lru"])
+    func handover(policy: String) async throws {
+        try await withVotingNode(policy: policy) { _, node in
+            let isConfirmed = {
+                try await node.onLoop { client in
+                    let time = Nanoseconds(Int64(Date().timeIntervalSince1970 * 1e9))
+                    return client.confirms(Handover.Proof(time: time, replicationID: client.identity?.replicationID ?? ""))
+                }
+            }
+            if policy == "noeviction" { return try await eventually("a confirmed proof") { try await isConfirmed() } }
+            #expect(try await !isConfirmed())
         }
     }
 

@@ -28,7 +28,7 @@ import Testing
     /// The first obstacle, after these changes to a lossless failover from epoch 3.
     private func obstacle(
         former: [String: String] = [:], inItsTerm: [String: String] = [:], heir: [String: String] = [:], lookedUp: Int64 = 2_000,
-        gap: Int64 = 39, url: String = "redis://a?failover=20s", epoch: UInt64 = 3
+        gap: Int64 = 39, url: String = "redis://a?failover=20s", epoch: UInt64 = 3, evictions: EvictionHistory = .ignored
     ) -> HeirObstacle? {
         let term = Term(runID: "a", replicationID: "old", epoch: 3)
         let marker = TermMarker(term: term, since: .seconds(1_000), lookedUp: .seconds(lookedUp), origin: .first)
@@ -44,9 +44,9 @@ import Testing
             let rule = HeirRule(
                 former: TermTracker(timing, reading: reading, lookupStartedAt: lookup),
                 heir: Term(runID: "b", replicationID: "new", epoch: epoch), inheritance: inheritance, of: node, at: lookup + .seconds(gap),
-                timing: timing)
+                timing: timing, evictions: evictions)
             try rule.checkTerms()
-            try inheritance.checkFormerPrimary(info(Self.follower, with: former))
+            try rule.checkFormerPrimary(info(Self.follower, with: former))
             return nil
         } catch {
             #expect(error is HeirObstacle)
@@ -59,6 +59,12 @@ import Testing
     @Test func `the former term must have been looked up after its pause, and recently`() {
         #expect(obstacle(lookedUp: 1_090) == .formerPaused)
         #expect(obstacle(gap: 40) == .tooLate)
+    }
+
+    @Test func `the former primary must have evicted nothing for a quarantine`() {
+        #expect(obstacle(former: ["evicted_keys": "5"], evictions: .unchanged(count: 5)) == nil)
+        #expect(obstacle(former: ["evicted_keys": "6"], evictions: .unchanged(count: 5)) == .formerLostKeys)
+        #expect(obstacle(former: ["evicted_keys": "5"], evictions: .recent) == .formerLostKeys)
     }
 
     @Test func `the new primary must have branched from the former term's history`() {

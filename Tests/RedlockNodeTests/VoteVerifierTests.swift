@@ -58,6 +58,20 @@ struct VoteVerifierTests {
 
     private static func after(_ milliseconds: Int64) -> Instant { start + .milliseconds(milliseconds) }
 
+    // MARK: Evictions and flushes
+
+    @Test("a grant waits for the examination of a change, and counts only if that succeeds", arguments: [true, false])
+    func examination(succeeds: Bool) throws {
+        var driver = Driver()
+        driver.receive(.granted())
+        driver.verifier.keyEvidence = .pending
+        _ = driver.receiveClock()
+        #expect(driver.deliver() == [])
+        driver.verifier.keyEvidence = succeeds ? .complete : .missing
+        _ = try driver.receiveRole(Self.primary)
+        #expect(driver.deliver() == [succeeds ? .granted() : .ignored])
+    }
+
     // MARK: Nodes that fail over
 
     @Test(
