@@ -459,10 +459,10 @@ struct DiagnosisTests {
         let probe = ACLProbe(prefix: "locks:", database: 0, usesScripts: false)
         let nothing = probe.attempts.map { _ in RESPValue.error("NOPERM this user has no permissions to run the 'x' command") }
         let missing = probe.read(nothing, of: .plain).missing
-        #expect(missing.filter { $0.purposes != [.tools] }.map(\.grant) == ["+set", "+time", "+info"])
+        #expect(missing.filter { $0.purposes != [.tools] }.map(\.grant) == ["+set", "+time", "+info", "+get"])
         #expect(
             missing.filter { $0.purposes == [.tools] }.map(\.grant) == [
-                "+client|setname", "+get", "+pttl", "+zcard", "+type", "+getrange", "+zrange", "+hgetall", "+exists", "+scan",
+                "+client|setname", "+pttl", "+zcard", "+type", "+getrange", "+zrange", "+hgetall", "+exists", "+scan",
                 "+client|list",
             ])
         let old = probe.attempts.map { _ in RESPValue.error("ERR syntax error") }

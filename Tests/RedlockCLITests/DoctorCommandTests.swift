@@ -238,7 +238,8 @@ extension EndToEnd {
             try await withVotingFleet { fleet, urls in
                 let (healthy, none) = try await problems(urls, ["--strict"])
                 #expect(healthy == 0 && none.isEmpty, "\(none)")
-                #expect(try await fleet[0].cli("KEYS", "*") == "redlock.admitted")
+                let keys = try await fleet[0].cli("KEYS", "*").split(separator: "\n").sorted()
+                #expect(keys == ["redlock.admitted", "redlock.admitted:redlock.intact"])
 
                 for key in ["locks:old", "other"] { try await fleet[0].perform("SET", key, "x") }
                 let (strict, leftover) = try await problems(urls, ["--prefix", "locks:", "--strict"])

@@ -33,7 +33,8 @@ extension EndToEnd {
                 let accepting = try await Program(nodes: [nodes[0] + "?accept=eviction"])("doctor")
                 #expect(accepting.status == 0 && accepting.text.contains("ok memory accepted in its URL"), "\(accepting)")
 
-                #expect(try await program("run", "x", "--try", "--", "true").status == 69)
+                let run = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
+                #expect(run.status == 75 && run.errors.contains("evicted keys"), "\(run)")
                 let status = try await program("status")
                 #expect(status.status == 69 && status.text.contains(/left: it has evicted keys.*noeviction/), "\(status)")
                 #expect(try await program("inspect", "x").text.contains("may have evicted keys or been flushed"))
@@ -47,6 +48,36 @@ extension EndToEnd {
                 #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may lack locks"), "\(refused)")
                 #expect(try await program("admit", "--yes").status == 0)
                 #expect(try await program("run", "x", "--", "true").status == 0)
+            }
+        }
+
+        @Test func `admit asks before it ends a pause that no client has recorded`() async throws {
+            try await withVotingFleet(1, .init(extra: Self.cache)) { fleet, nodes in
+                let program = Program(nodes: nodes)
+                #expect(try await program("run", "x", "--", "true").status == 0)
+                try await evict(fleet[0])
+                let refused = try await program("admit")
+                #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may lack locks"), "\(refused)")
+            }
+        }
+
+        @Test(arguments: ["", "?failover=1s"])
+        func `a run waits through one pause, and fails if the server keeps losing keys`(query: String) async throws {
+            try await withRedisServer { server in
+                var program = Program(nodes: [server.url + query])
+                program.variables["REDLOCK_MAX_TTL"] = "3s"
+                let flushes = Task {
+                    while true {
+                        try await server.perform("FLUSHALL")
+                        try await Task.sleep(for: .milliseconds(200))
+                    }
+                }
+                let failed = try await program("run", "x", "--try", "--", "true")
+                flushes.cancel()
+                _ = await flushes.result
+                #expect(failed.status == 75 && failed.errors.contains("don't run FLUSHALL"), "\(failed)")
+                #expect(!failed.errors.contains("--wait-for-nodes"), "\(failed)")
+                #expect(try await program("run", "x", "--try", "--", "true").status == 0)
             }
         }
 

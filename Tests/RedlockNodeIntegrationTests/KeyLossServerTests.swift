@@ -58,7 +58,8 @@ struct KeyLossServerTests {
             #expect(try await node.ask(.fencedAcquire("locks:k", .random())) == .ignored)
 
             try await node.client.admitAfterKeyLoss(timeout: .seconds(30))
-            #expect(try await node.ask(.acquire("locks:admitted", .random())) == .granted())
+            // The checks behind a grant that is still ignored reveal the admission.
+            try await eventually("a grant that counts") { try await node.ask(.acquire("locks:\(UUID())", .random())) == .granted() }
             #expect(try await causeForNewClient(at: server.url) == nil)
         }
     }
@@ -78,7 +79,7 @@ struct KeyLossServerTests {
             let isConfirmed = {
                 try await node.onLoop { client in
                     let time = Nanoseconds(Int64(Date().timeIntervalSince1970 * 1e9))
-                    return client.confirms(Handover.Proof(time: time, replicationID: client.identity?.replicationID ?? ""))
+                    return client.confirms(Handover.Proof(time: time, replicationID: client.identity?.replicationID ?? ""), for: 0)
                 }
             }
             if policy == "noeviction" { return try await eventually("a confirmed proof") { try await isConfirmed() } }

@@ -180,7 +180,7 @@ struct WaitQueueScriptTests {
             // A message that is delayed on a busy machine does not count by itself, so this retries.
             try await eventually("a message that counts") {
                 let proof = try await handOver(kind: "5").proof
-                return try await node.onLoop { $0.confirms(proof) }
+                return try await node.onLoop { $0.confirms(proof, for: 0) }
             }
             #expect(try await handOver(kind: "1").proof == nil, "an earlier version understands three words only")
 
@@ -190,7 +190,7 @@ struct WaitQueueScriptTests {
                 try await server.perform("REPLICAOF", "NO", "ONE")
             }
             let later = try #require(try await handOver(kind: "5").proof)
-            #expect(try await node.onLoop { !$0.confirms(later) })
+            #expect(try await node.onLoop { !$0.confirms(later, for: 0) })
         }
     }
 }

@@ -25,7 +25,8 @@ struct ClockReadingTests {
         private(set) var written = ""
         private var connection: NodeConnection?
 
-        init(uptime: Int = 86_400) throws {
+        /// - Parameter marker: the reply to the `GET` of the intact marker. With a denial, the client writes no checks for lost keys.
+        init(uptime: Int = 86_400, marker: String = "-NOPERM no permissions to access a key\r\n") throws {
             let real = ClientEnvironment.real
             var options = NodeClientOptions()
             options.quarantine = .seconds(60)
@@ -37,8 +38,8 @@ struct ClockReadingTests {
             client.link.start()
             loop.run()
             let info = "run_id:a\r\nmaster_replid:a\r\nuptime_in_seconds:\(uptime)\r\n"
-            answer("+OK\r\n$\(info.utf8.count)\r\n\(info)\r\n-ERR This instance has cluster support disabled\r\n")
-            answer(LockScripts.all.map { "$40\r\n\($0.digest)\r\n" }.joined() + "$-1\r\n")
+            answer("+OK\r\n\(marker)$\(info.utf8.count)\r\n\(info)\r\n-ERR This instance has cluster support disabled\r\n")
+            answer(LockScripts.all.map { "$40\r\n\($0.digest)\r\n" }.joined() + "$-1\r\n$0\r\n\r\n" + time)
             // The client reads the clock directly after the handshake.
             answer(time)
         }
@@ -348,11 +349,26 @@ struct ClockReadingTests {
         let server = try Server()
         func isConfirmed(steppedBy step: Nanoseconds = .zero, replicationID: String = "a") throws -> Bool {
             let time = server.ahead + (server.now - Instant(nanoseconds: 0)) + step
-            return try server.client.confirms(Handover.Proof(time: time, replicationID: replicationID))
+            return try server.client.confirms(Handover.Proof(time: time, replicationID: replicationID), for: 0)
         }
         #expect(try isConfirmed() && isConfirmed(steppedBy: .milliseconds(-200)))
         #expect(try !isConfirmed(steppedBy: .seconds(1)) && !isConfirmed(steppedBy: .seconds(-1)))
-        #expect(try !isConfirmed(replicationID: "b") && !server.client.confirms(nil))
+        #expect(try !isConfirmed(replicationID: "b") && !server.client.confirms(nil, for: 0))
+    }
+
+    @Test("a handover waits for the check of the marker behind its own enqueue request, and for no other")
+    func handoverAfterFlush() throws {
+        let text = "0000000000000001 0 a 0 0 0 0 0 0"
+        let marker = "$\(text.utf8.count)\r\n\(text)\r\n"
+        for (reply, isIntact) in [(marker, true), ("$-1\r\n", false)] {
+            let server = try Server(marker: marker)
+            let proof = Handover.Proof(time: server.ahead + (server.now - Instant(nanoseconds: 0)), replicationID: "a")
+            try server.request(.enqueue(token: LockToken(high: 1, low: 2), ttl: .seconds(30), insteadOf: nil, fencing: false))
+            server.answer(":-1000\r\n")
+            #expect(try !server.client.confirms(proof, for: 0) && server.client.confirms(proof, for: 1))
+            server.answer(reply)
+            #expect(try server.client.confirms(proof, for: 0) == isIntact)
+        }
     }
 
     @Test("many small clock steps add up and are detected")

@@ -216,7 +216,7 @@ struct HandshakeTests {
             url: "redis://h", step: 1, error: "BUSY Redis is busy running a script.", kind: .notServing,
             detail: "is busy running a script (BUSY Redis is busy running a script.)"),
         Failure(
-            url: "redis://h", step: 4, error: "OOM command not allowed", kind: .notServing,
+            url: "redis://h", step: 1, error: "OOM command not allowed", kind: .notServing,
             detail: "is out of memory (OOM command not allowed); raise maxmemory"),
         Failure(
             url: "redis://h", step: 0, error: "DENIED Redis is running in protected mode", kind: .denied,

@@ -137,7 +137,7 @@ import Testing
         #expect(!connected.needsExamination)
         connected.checkCount(evictedKeys: count, commands: 2, at: server.now)
         server.evictedKeys = count
-        #expect(connected.latest?.latestAt == server.now)
+        #expect(connected.latest == KeyLoss(cause: count > 5 ? .eviction : .statisticsReset, latestAt: server.now))
         #expect(try server.connect().latest?.latestAt == server.now)
     }
 
@@ -157,6 +157,28 @@ import Testing
             try server.examine(with: &connected)
             #expect(connected.latest == expected)
         }
+    }
+
+    @Test(arguments: [true, false]) func `a lost marker was evicted only if the count has changed`(isEvicted: Bool) throws {
+        var server = Server()
+        server.policy = "allkeys-lru"
+        server.evictedKeys = 5
+        var connected = try server.connect()
+        server.second += 500
+        server.marker = .null
+        if isEvicted { server.evictedKeys = 6 }
+        try server.examine(with: &connected)
+        let expected = KeyLoss(cause: isEvicted ? .eviction : .flush, latestAt: server.now)
+        #expect(connected.latest == expected)
+        #expect(try server.connect().latest == expected)
+    }
+
+    @Test func `a marker that was unreadable for a moment is still checked`() throws {
+        var server = Server()
+        var connected = try server.connect()
+        server.marker = .error("ERR the proxy has lost its backend")
+        try server.examine(with: &connected)
+        #expect(connected.checksMarker)
     }
 
     @Test func `a reset of the statistics doesn't hide a flush`() throws {

@@ -72,6 +72,20 @@ struct VoteVerifierTests {
         #expect(driver.deliver() == [succeeds ? .granted() : .ignored])
     }
 
+    @Test("on a server that can evict, a restored key waits for the checks behind it, but a kept key doesn't")
+    func restorationAfterEviction() {
+        var driver = Driver()
+        driver.verifier.verifiesRestorations = true
+        driver.receive(.granted(), to: .extend)
+        driver.receive(.restored, to: .extend)
+        #expect(driver.deliver() == [.granted()])
+        var closed = driver
+        closed.verifier.connectionClosed()
+        #expect(closed.deliver() == [.refused])
+        _ = driver.receiveClock()
+        #expect(driver.deliver() == [.restored])
+    }
+
     // MARK: Nodes that fail over
 
     @Test(

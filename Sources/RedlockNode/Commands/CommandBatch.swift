@@ -18,6 +18,7 @@ package struct CommandBatch {
         /// Whether any request of the run is a step in acquiring a new lock.
         var hasAcquisitions = false
         var hasExtensions = false
+        var hasEnqueues = false
     }
 
     package private(set) var buffer: ByteBuffer
@@ -254,5 +255,6 @@ package struct CommandBatch {
         runs[last].tickets = runs[last].tickets.lowerBound..<tickets.count
         if ticket.kind.isAcquisitionStep { runs[last].hasAcquisitions = true }
         if ticket.kind.isExtension { runs[last].hasExtensions = true }
+        if ticket.kind.isEnqueue { runs[last].hasEnqueues = true }
     }
 }

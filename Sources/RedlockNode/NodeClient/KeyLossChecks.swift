@@ -1,3 +1,4 @@
+import DequeModule
 import NIOCore
 import RedlockCore
 
@@ -12,14 +13,18 @@ struct KeyLossChecks {
 
     /// The encoded `GET` of the marker.
     let markerCheck: ByteBuffer
-    /// How many replies to `markerCheck` the server owes.
-    var awaitedMarkerCount = 0
+    private var writtenMarkerCount = 0
+    private var answeredMarkerCount = 0
+    /// The leases that may have joined a wait queue, with the number of the unanswered `markerCheck` behind that request.
+    private var uncheckedEnqueues = Deque<(lease: UInt32, check: Int)>()
     /// Whether the server owes the replies to an examination.
     var isExamining = false
     /// Whether the examination in front of the next verification has failed.
     var hasFailed = false
     /// How often the server is examined while no vote waits for that. A cache may evict keys between any two checks.
     var idleExaminations = Throttle(interval: .milliseconds(250))
+    /// How often the count is read only to explain lost leases, however many are extended.
+    var explanations = Throttle(interval: .milliseconds(250))
     private var counts = Throttle(interval: countInterval)
 
     init(prefix: String, voter: ClusterVoter?) {
@@ -28,6 +33,22 @@ struct KeyLossChecks {
         command.writeCommand([Array("GET".utf8), voter?.translating(key) ?? key])
         markerCheck = command
     }
+
+    mutating func markerCheckWasWritten() { writtenMarkerCount += 1 }
+
+    mutating func markerCheckWasAnswered() {
+        answeredMarkerCount += 1
+        while let oldest = uncheckedEnqueues.first, oldest.check <= answeredMarkerCount { uncheckedEnqueues.removeFirst() }
+    }
+
+    /// Records the requests in front of the latest `markerCheck`.
+    mutating func recordEnqueues(among tickets: ArraySlice<NodeTicket>) {
+        guard answeredMarkerCount < writtenMarkerCount else { return }
+        for ticket in tickets where ticket.kind.isEnqueue { uncheckedEnqueues.append((ticket.lease, writtenMarkerCount)) }
+    }
+
+    /// Whether the server owes the reply to the `markerCheck` behind an enqueue request of this lease.
+    func awaitsCheck(of lease: UInt32) -> Bool { uncheckedEnqueues.contains { $0.lease == lease } }
 
     /// Returns whether the count must be read as part of a verification that begins at `now`.
     mutating func isCountDue(mayEvict: Bool, at now: Instant) -> Bool { mayEvict || counts.admit(at: now) }

@@ -47,8 +47,12 @@ extension NodeClient {
             self.reading(from: replies).flatMap { self.quarantine.keyLoss.admission(after: $0, randomID: self.environment.seed()) }
         }.get()
         guard let marker else { throw NodeFault(.notServing, "does not show its marker \(markerKey); run admit again") }
-        guard case .error(let text) = try await link.command(["SET", markerKey, marker.text], timeout: timeout) else { return }
-        throw NodeFault(errorReply: text, of: endpoint.spelling)
+        let write = commands(replacing: replies[0].text.map { Array($0.utf8) }, with: marker)
+        switch try await link.commands(write, timeout: timeout).last {
+        case .integer(1)?, .status?: return
+        case .error(let text)?: throw NodeFault(errorReply: text, of: endpoint.spelling)
+        default: throw NodeFault(.notServing, "has changed its marker \(markerKey) meanwhile; run admit again")
+        }
     }
 
     // MARK: Examinations
@@ -79,10 +83,14 @@ extension NodeClient {
         let write = reportingKeyLoss { quarantine.examine(reading, isHandshake: isHandshake) }
         guard let write, write.new != nil || mayCreateMarker, Preflight.refusal(of: identity ?? reading.server) == nil else { return }
         let new = write.new ?? IntactMarker(randomID: environment.seed())
-        let commands = LockScripts.commands(
-            replacing: write.old, with: Array(new.text.utf8), in: Array(markerKey.utf8), usesScripts: options.usesScripts)
-        session.send(commands) { replies in self.quarantine.keyLoss.finish(write, with: replies[replies.count - 1]) }
+        session.send(commands(replacing: write.old, with: new)) { replies in
+            self.quarantine.keyLoss.finish(write, with: replies[replies.count - 1])
+        }
         if write.new == nil { session.examineServer(mayCreateMarker: false) }
+    }
+
+    private func commands(replacing old: [UInt8]?, with marker: IntactMarker) -> [[[UInt8]]] {
+        LockScripts.commands(replacing: old, with: Array(marker.text.utf8), in: Array(markerKey.utf8), usesScripts: options.usesScripts)
     }
 
     /// Runs `body`, and notifies the delegate if the server's pause for a loss of keys has begun.

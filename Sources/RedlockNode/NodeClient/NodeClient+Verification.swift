@@ -4,8 +4,8 @@ package import RedlockCore
 extension NodeClient {
     /// Whether the proof in a handover rules out a clock step and a spell as a replica, and earlier checks rule out lost
     /// keys, so that the handover counts as a vote without another request.
-    package func confirms(_ proof: Handover.Proof?) -> Bool {
-        guard let proof, session?.rulesOutKeyLoss == true else { return false }
+    package func confirms(_ proof: Handover.Proof?, for lease: UInt32) -> Bool {
+        guard let proof, session?.rulesOutKeyLoss(for: lease) == true else { return false }
         return quarantine.confirms(proof, at: environment.now())
     }
 

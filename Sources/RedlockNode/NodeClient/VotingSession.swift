@@ -89,8 +89,7 @@ final class VotingSession: ConnectionReader {
         let now = client.environment.now()
         let mustConfirmPause = now < client.quarantine.restartQuarantineEnd && client.termKeeper != nil && batch.hasExtensions
         for run in batch.runs where run.nodes.contains(client.id) {
-            // In front, so that the result is known when the votes arrive, and no holder has to wait for it (C23b).
-            if run.hasExtensions, connection.isOpen { addKeyChecks(explainingLosses: true, at: now) }
+            if run.hasExtensions, connection.isOpen { addChecksBeforeExtensions(at: now) }
             connection.expectReplies(to: batch.tickets[run.tickets], at: now)
             guard connection.isOpen else { continue }
             batch.buffer.withUnsafeReadableBytes { _ = outgoing.writeBytes(UnsafeRawBufferPointer(rebasing: $0[run.bytes])) }
@@ -103,6 +102,7 @@ final class VotingSession: ConnectionReader {
                 // A handover to one of these requests relies on this check.
                 addMarkerCheck(at: now)
             }
+            if run.hasEnqueues { keyChecks.recordEnqueues(among: batch.tickets[run.tickets]) }
         }
         verifier.batchWasWritten(
             at: now, unanswered: connection.pipeline.count, restartQuarantineEnd: client.quarantine.restartQuarantineEnd,
@@ -135,25 +135,33 @@ final class VotingSession: ConnectionReader {
 
     /// Adds the checks that verify all votes requested so far.
     ///
-    /// - Parameter checkingKeys: false if the checks for lost keys are needed only for requests that were sent without checks.
-    ///   Extensions have those checks in front of them.
+    /// - Parameter checkingKeys: false if the checks for lost keys are needed only for extensions, and for requests that were sent
+    ///   without checks.
     private func addVerification(checkingKeys: Bool, at now: Instant) {
-        if checkingKeys || verifier.hasUncheckedRequests { addKeyChecks(at: now) }
+        if checkingKeys || verifier.hasUncheckedRequests || checksExtensions { addKeyChecks(at: now) }
         addClockAndRoleChecks(verifier.beginVerification(at: now), at: now)
     }
 
-    /// - Parameter explainingLosses: whether to read the count even if evictions don't pause the server, so that the error for a lost
-    ///   lease can name its cause.
-    private func addKeyChecks(explainingLosses: Bool = false, at now: Instant) {
+    private func addChecksBeforeExtensions(at now: Instant) {
+        // The result is then known when the votes arrive, so a holder whose key is in place waits for nothing. On a node that fails
+        // over, every extension waits for a verification anyway.
+        if checksExtensions, client.termKeeper == nil { addKeyChecks(at: now) }
+        // The count lets the error for a lost lease name its cause.
+        guard client.quarantine.keyLoss.mayEvict, !(checksExtensions && client.quarantine.keyLoss.checksCount) else { return }
+        if keyChecks.explanations.admit(at: now) { add(.countCheck, KeyLossChecks.countCheck, at: now) }
+    }
+
+    private func addKeyChecks(at now: Instant) {
         addMarkerCheck(at: now)
-        let mayEvict = client.quarantine.keyLoss.mayEvict
-        let isDue = client.quarantine.keyLoss.checksCount ? keyChecks.isCountDue(mayEvict: mayEvict, at: now) : explainingLosses && mayEvict
-        if isDue { add(.countCheck, KeyLossChecks.countCheck, at: now) }
+        guard client.quarantine.keyLoss.checksCount else { return }
+        if keyChecks.isCountDue(mayEvict: client.quarantine.keyLoss.mayEvict, at: now) {
+            add(.countCheck, KeyLossChecks.countCheck, at: now)
+        }
     }
 
     private func addMarkerCheck(at now: Instant) {
         guard client.quarantine.keyLoss.checksMarker else { return }
-        keyChecks.awaitedMarkerCount += 1
+        keyChecks.markerCheckWasWritten()
         add(.markerCheck, keyChecks.markerCheck, at: now)
     }
 
@@ -189,7 +197,7 @@ final class VotingSession: ConnectionReader {
         case .roleCheck(let sentAt):
             try receiveRole(reply, sentAt: sentAt, at: now)
         case .markerCheck:
-            keyChecks.awaitedMarkerCount -= 1
+            keyChecks.markerCheckWasAnswered()
             client.quarantine.keyLoss.checkMarker(reply)
         case .countCheck:
             receiveCount(reply, at: now)
@@ -237,6 +245,7 @@ final class VotingSession: ConnectionReader {
         updateAvailability(after: answer, isError: error != nil, at: now)
         if isRefusedByForeignKey(answer, reply) { client.delegate?.node(client.id, hasForeignKey: ticket) }
         if ticket.kind.takesLock, case .granted = answer.vote { client.recordWriteFault(nil) }
+        if answer.vote == .restored { verifier.verifiesRestorations = checksExtensions }
         verifier.add(answer, sentIn: phase)
         if let error { try recordLockError(error, in: reply) }
     }
@@ -312,13 +321,18 @@ final class VotingSession: ConnectionReader {
 
     // MARK: Evictions and flushes
 
-    /// Whether a handover counts without a verification, as far as evictions and flushes are concerned.
+    /// Whether extensions need checks for lost keys (C23b). The only node has voted for each of its leases all along.
+    private var checksExtensions: Bool {
+        !client.options.isOnlyNode && (client.quarantine.keyLoss.checksMarker || client.quarantine.keyLoss.checksCount)
+    }
+
+    /// Whether a handover to this lease counts without a verification, as far as evictions and flushes are concerned.
     ///
     /// A flush deletes the wait queue too, so a waiter can get a flushed lock only if it joined the queue after the flush. The
     /// marker behind its request shows that. An eviction leaves the queue in place.
-    var rulesOutKeyLoss: Bool {
+    func rulesOutKeyLoss(for lease: UInt32) -> Bool {
         let mayEvict = client.quarantine.keyLoss.checksCount && client.quarantine.keyLoss.mayEvict
-        return !mayEvict && !client.quarantine.keyLoss.needsExamination && !keyChecks.isExamining && keyChecks.awaitedMarkerCount == 0
+        return !mayEvict && !client.quarantine.keyLoss.needsExamination && !keyChecks.isExamining && !keyChecks.awaitsCheck(of: lease)
     }
 
     private var keyEvidence: VoteVerifier.KeyEvidence {

@@ -368,7 +368,8 @@ struct NodeQuarantine {
 
     /// Why a server does not vote at `now`, given that it will by itself.
     private func cause(at now: Instant) -> PauseCause {
-        if let loss = keyLoss.latest, keyLossPauseEnd == votesFrom { return loss.cause.pauseCause }
+        // This comes first even if another pause is longer, because a flush also starts a term's pause.
+        if let loss = keyLoss.latest, now < keyLossPauseEnd { return loss.cause.pauseCause }
         guard now < max(restartQuarantineEnd, longerQuarantineEnd) else { return .clockStep }
         if now < reroutingQuarantineEnd { return .rerouting }
         if termWindow != nil { return isFirstTerm ? .firstTerm : .laterTerm }

@@ -96,6 +96,8 @@ struct VoteVerifier {
 
     /// `TermTracker.isPauseDoubtful(at:)` of a node that fails over, or `NodeQuarantine.isRerouted(at:)` of a plain one.
     var isPauseDoubtful = false
+    /// Whether a restored key is held back like a new lock, because the node may just have lost another client's key (C23b).
+    var verifiesRestorations = false
     /// Set before each verification is finished.
     var keyEvidence = KeyEvidence.complete
 
@@ -312,10 +314,11 @@ struct VoteVerifier {
     }
 
     /// Whether an answer grants a new lock or part of one, or extends a lease on a node that fails over. On a plain node,
-    /// an extension needs no verification, because the server says whether it kept the key (Protocol.md#lost-keys).
+    /// an extension needs no verification if the server says that it kept the key (Protocol.md#lost-keys).
     private func needsVerification(_ answer: NodeAnswer) -> Bool {
         guard answer.isSubjectToQuarantine else { return false }
-        return answer.ticket.kind.isAcquisitionStep || (verifiesExtensions && answer.vote != .refused)
+        if answer.ticket.kind.isAcquisitionStep { return true }
+        return verifiesExtensions ? answer.vote != .refused : verifiesRestorations && answer.vote == .restored
     }
 
     /// Whether any grant that awaits verification is for a new lock, which only a primary can grant. An extension

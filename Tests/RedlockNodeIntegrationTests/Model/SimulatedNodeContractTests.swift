@@ -64,7 +64,8 @@ import Testing
     func scripts() async throws {
         try await withServerAndNode { _, real in
             func print(_ arguments: [String]) async throws -> String {
-                try await real.client.link.command(arguments, timeout: .seconds(10)).printed
+                let command = arguments.map { Array($0.utf8) }
+                return try await real.client.link.commands([command], timeout: .seconds(10), sendsMissingScripts: false)[0].printed
             }
             _ = try await print(["SCRIPT", "FLUSH"])
             var random = PRNG(seed: 4)

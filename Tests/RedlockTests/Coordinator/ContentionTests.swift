@@ -150,7 +150,8 @@ import Testing
             await fleet.settle()
             #expect(calls.count(.granted) == calls.count)
             let checks = (await fleet.commands() - before) / nodes - calls.count
-            #expect((batches...2 * batches).contains(checks))
+            // Each batch has a check of the marker and one of the clock, and perhaps those of the evictions and the role.
+            #expect((2 * batches...2 * batches + 2).contains(checks))
         }
     }
 

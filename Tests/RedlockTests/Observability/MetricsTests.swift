@@ -5,6 +5,7 @@ import MetricsTestKit
 @testable import Redlock
 import RedlockCore
 import RedlockNode
+import RedlockNodeModel
 import RedlockTesting
 import Testing
 
@@ -139,7 +140,7 @@ struct MetricsTests {
             configuration.lanes = 2
             let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: configuration) }
             await (try redlock.acquire("job", ttl: .seconds(60))).release()
-            await fleet.wipe(node: 2)
+            await fleet.alter(node: 2) { server, now in _ = server.node.apply(.flush, at: now) }
             try await report("the pause", in: fleet) { pauses() > 0 }
             await redlock.shutdown()
             #expect(pauses() == 1 && pauses(("node", fleet.urls[1]), ("cause", "flush")) == 1)

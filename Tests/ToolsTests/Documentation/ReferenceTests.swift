@@ -76,7 +76,8 @@ import Testing
     /// A file of the library that cites a numbered rule decides it, unless it is listed here.
     @Test func mapOfSafetyIsWhole() throws {
         let onlyCiting = [
-            "HandoverPolicy.swift", "HeirObstacle.swift", "NodeClientOptions.swift", "NodeTicket.swift", "PermitSearch.swift",
+            "HandoverPolicy.swift", "HeirObstacle.swift", "NodeClientOptions.swift", "NodeStatus.swift", "NodeTicket.swift",
+            "PermitSearch.swift", "StandingConnection.swift",
         ]
         let article = try Repository.text("Sources/Redlock/Redlock.docc/Architecture.md")
         let map = try #require(article.split(separator: "\n## ").first { $0.hasPrefix("Where safety is decided") })

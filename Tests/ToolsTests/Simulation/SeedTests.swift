@@ -126,7 +126,7 @@ import Testing
 
     @Test("Evictions and flushes come alone and among other faults, with each policy, and with failovers")
     func keyLosses() {
-        let runs = (1...2_000 as ClosedRange<UInt64>).map { "\(Simulation(seed: $0).options)" }
+        let runs = (1...6_000 as ClosedRange<UInt64>).map { "\(Simulation(seed: $0).options)" }
         for feature in ["[evict]", "[flush]", " evict flush]", "volatile-lru", "allkeys-lru"] {
             #expect(runs.contains { $0.contains(feature) && $0.contains("fail over") }, "no run with failovers and \(feature)")
             #expect(runs.contains { $0.contains(feature) && !$0.contains("fail over") }, "no run with \(feature)")

@@ -30,8 +30,8 @@ struct AdmitCommand: AsyncParsableCommand {
             admit waits 3 s for those clients to reconnect.
 
             A server that has evicted keys or was flushed is paused too. admit ends this pause for clients that use the same prefix, until \
-            the next eviction or flush. That is safe only if no client still holds a lock from before the loss. If a client has noticed \
-            the loss, admit asks for confirmation unless you pass --yes.
+            the next eviction or flush. That is safe only if no client still holds a lock from before the loss. admit asks for \
+            confirmation unless you pass --yes.
 
             Don't run admit from a startup script. If none of those clients reconnects in time, a server that restarted without its data \
             looks exactly like a new server.
@@ -196,9 +196,9 @@ struct Admission: Sendable {
         let failovers = successors.map {
             "\(deployment.nodes[$0]) is not new: \(NodeRow.PauseCause.failover.explanation)"
         }
-        // A loss that no client has noticed is no sign, because a new server may have been flushed while it was set up.
+        // A new server may have been flushed while it was set up, so a loss that no client has noticed during a quarantine is no sign.
         let losses = candidates.sorted { $0.key < $1.key }.compactMap { index, status -> String? in
-            guard let loss = status.keyLoss, !status.hasUnrecordedLoss else { return nil }
+            guard let loss = status.keyLoss, !status.hasUnrecordedLoss || status.quarantine == nil else { return nil }
             return "\(deployment.nodes[index]) \(loss.cause.event), so it may lack locks that are still held"
         }
         return failovers + losses + signsInResponses

@@ -36,6 +36,9 @@ final class PauseWaiter: Sendable {
     /// Whether the user was told of a pause, and locks still cannot be taken.
     var isWaiting: Bool { isAnnounced.load(ordering: .relaxed) && redlock.outage != nil }
 
+    /// Whether the run has given up because a server keeps losing keys. No longer wait would help then.
+    var hasSeenPauseRecur: Bool { keyLossDeadline.withLock { $0.map { .now > $0 } ?? false } }
+
     /// Announces a pause while the lock's client is in its usual wait. Runs until then, or until it is
     /// cancelled.
     func announceEarly() async {
@@ -70,11 +73,8 @@ final class PauseWaiter: Sendable {
 
     /// Whether the first pause for lost keys should be over by now. The usual wait is added, because a burst of evictions takes a while.
     private func hasOutlastedOnePause(left: Nanoseconds) -> Bool {
-        keyLossDeadline.withLock { deadline in
-            let end = deadline ?? .now + left.duration + usualWait
-            deadline = end
-            return .now > end
-        }
+        keyLossDeadline.withLock { $0 = $0 ?? .now + left.duration + usualWait }
+        return hasSeenPauseRecur
     }
 
     private func announce(_ incident: Incident, left: Nanoseconds, waitsToEnd: Bool) {

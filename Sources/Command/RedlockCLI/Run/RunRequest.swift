@@ -78,7 +78,8 @@ struct RunRequest: Sendable {
                 return lease
             }
         } catch {
-            throw error.code == .contended ? await refusal(error) : failure(error)
+            if error.code == .contended { throw await refusal(error) }
+            throw pauseWaiter.hasSeenPauseRecur ? CommandFailure(ExitStatus.notObtained, error.message) : failure(error)
         }
         throw await refusal(nil)
     }

@@ -27,7 +27,7 @@ struct IntactMarker: Hashable, Sendable {
     }
 
     private static let idDigits = 16
-    private static let microsecond = Nanoseconds(1_000)
+    static let microsecond = Nanoseconds(1_000)
 
     /// A new ID shows that the key was lost.
     let id: String

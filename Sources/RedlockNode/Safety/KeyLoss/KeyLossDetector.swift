@@ -44,8 +44,8 @@ struct KeyLossDetector {
     private var commandCount: Int64 = 0
     /// When a count was last read that was larger than the one before it.
     private(set) var lastEvictionAt: Instant?
-    /// The ID of the marker, and the server's time when an examination last found it.
-    private var knownMarker: (id: String, foundAt: Nanoseconds)?
+    /// The ID of the marker, with the server's time and count when an examination last found it.
+    private var knownMarker: (id: String, foundAt: Nanoseconds, evictions: EvictionCount?)?
     /// A server time before a flush that this client has seen, until the marker records a flush or an admission after that time.
     private var flushToRecordAfter: Nanoseconds?
     /// The reply to a `GET` of the marker that shows that nothing has changed; nil if every reply needs an examination.
@@ -111,8 +111,9 @@ struct KeyLossDetector {
         let isUnchanged = evictedKeys == count.keys && commands ?? 0 >= commandCount
         commandCount = commands ?? 0
         guard !isUnchanged else { return }
+        let cause: KeyLoss.Cause = evictedKeys ?? 0 > count.keys ? .eviction : .statisticsReset
         count.keys = evictedKeys ?? count.keys
-        if record(count, at: now) { observe(.eviction, at: now) }
+        if record(count, at: now) { observe(cause, at: now) }
         if scope == .flushesAndEvictions { needsExamination = true }
     }
 
@@ -152,8 +153,9 @@ struct KeyLossDetector {
         let evictionCause: KeyLoss.Cause = reading.evictions?.keys == 0 ? .statisticsReset : .eviction
         defer { updateLatest() }
         guard let time = reading.time, isMarkerUsable(in: reading) else {
-            // A user that has never had access would only fill the server's ACL log.
-            checksMarker = knownMarker != nil && reading.markerReply.denial != nil
+            checksMarker = false
+            // The marker may become readable again. However, a user that has never had access would only fill the server's ACL log.
+            if case .unavailable = reading.marker { checksMarker = knownMarker != nil || reading.markerReply.denial == nil }
             expectedMarkerReply = reading.markerReply
             unrecorded = nil
             if hasEvicted { observe(evictionCause, at: reading.readAt) }
@@ -167,9 +169,9 @@ struct KeyLossDetector {
         checksMarker = true
         let hasLostMarker = knownMarker != nil && knownMarker?.id != marker?.id
         // The `allkeys` policies may evict the marker.
-        let wasFlushed = hasLostMarker && !(reading.server.mayHaveEvictedAnyKey && scope == .flushesAndEvictions)
+        let wasFlushed = hasLostMarker && !(reading.server.mayHaveEvictedAnyKey && reading.evictions != knownMarker?.evictions)
         if wasFlushed { flushToRecordAfter = knownMarker?.foundAt }
-        knownMarker = marker.map { (id: $0.id, foundAt: time) }
+        knownMarker = marker.map { (id: $0.id, foundAt: time, evictions: reading.evictions) }
 
         let stored = marker?.record.flatMap { $0.database == database ? $0 : nil }
         if let after = flushToRecordAfter, let stored, max(stored.flushedAt, stored.admittedAt) >= after { flushToRecordAfter = nil }
@@ -208,6 +210,8 @@ struct KeyLossDetector {
             next.runID = runID
             next.evictions = count
         }
+        // The later time gives the cause, and a new marker takes all earlier evictions for recent ones.
+        if flushToRecordAfter != nil { next.evictedAt = min(next.evictedAt, time - IntactMarker.microsecond) }
         // A time in the future shows that the clock was set back. Waiting for it could take any time.
         next.flushedAt = min(next.flushedAt, time)
         next.evictedAt = min(next.evictedAt, time)

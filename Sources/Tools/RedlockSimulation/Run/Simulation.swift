@@ -69,7 +69,9 @@ package struct Simulation: Hashable, Sendable {
         var crowds = PRNG(seed: ~seed &+ 40001)
         if mutant == nil, focus == nil, crowds.chance(1, in: 200) { options = .crowd(drawing: &crowds) }
         var losses = PRNG(seed: ~seed &+ 90001)
-        if mutant == nil, focus == nil, losses.chance(1, in: 3), options.allowsKeyLoss { options.letNodesLoseKeys(drawing: &losses) }
+        if mutant == nil, focus == nil, losses.chance(failsOver ? 2 : 1, in: 3), options.allowsKeyLoss {
+            options.letNodesLoseKeys(drawing: &losses)
+        }
         self.options = options
         faults = Fault.all(for: options, drawing: &random)
     }

@@ -30,7 +30,8 @@ import ServiceLifecycle
             observer.cancel()
             let before = await fleet.commands()
             await fleet.resume(node: 1)
-            #expect(await fleet.commands() - before < 30)
+            let commands = await fleet.commands() - before
+            #expect(commands < 30)
         }
     }
 

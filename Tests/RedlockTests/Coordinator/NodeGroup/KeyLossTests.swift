@@ -55,8 +55,7 @@ import Testing
                         let redlock = client == "new" ? new : connected
                         let error = await Self.refusal(by: redlock)
                         #expect(error?.code == .unreachable)
-                        // A flush also deletes the term marker, and the failover pause is the longer one.
-                        if client != "behind failover" { #expect(error?.description.contains(loss.symptom) == true, "\(error as Any)") }
+                        #expect(error?.description.contains(loss.symptom) == true, "\(error as Any)")
                         let second = try await redlock.acquire("r", waiting: .seconds(90))
                         #expect(!first.isValid && fleet.elapsed - lostAt >= Self.quarantine)
                         #expect(second.fencingToken > first.fencingToken || client == "without scripts")
