@@ -338,6 +338,20 @@ extension EndToEnd {
             }
         }
 
+        @Test("locks on a server that is paused for an eviction only with --no-eviction-warning")
+        func acceptedEviction() async throws {
+            try await withVotingFleet(1, Self.hosted) { fleet, nodes in
+                try await fleet[0].perform("SET", "page", "cached", "EX", "600")
+                try await evictAll(on: fleet[0])
+                try await fleet[0].admit()
+                let program = Program(nodes: nodes)
+                let paused = try await program("run", "x", "-nq", "--wait-for-nodes=2s", "--", "true")
+                #expect(paused.status != 0, "\(paused)")
+                let accepted = try await program("run", "x", "--wait=30s", "--no-eviction-warning", "--", "true")
+                #expect(accepted.status == 0 && accepted.errors.isEmpty, "\(accepted)")
+            }
+        }
+
         @Test("calls eviction the likely cause of a loss only if the node has evicted keys", arguments: [true, false])
         func loss(isEvicted: Bool) async throws {
             try await withRedisServer(Self.hosted) { server in

@@ -90,7 +90,11 @@ struct RunCommand: ParsableCommand, Sendable {
             """)
     var quiet = false
 
-    @Flag(help: "Don't warn about nodes that may evict locks. --quiet alone still warns about nodes that have evicted keys.")
+    @Flag(
+        help: """
+            Keep using nodes that have evicted keys, and don't warn about eviction, like accept=eviction in each URL. Unsafe: two \
+            commands can hold the same lock.
+            """)
     var noEvictionWarning = false
 
     @Option(duration: "How long the lock stays held if this machine crashes. (default: 30s, or --max-ttl if less)")
@@ -219,7 +223,8 @@ struct RunCommand: ParsableCommand, Sendable {
     func run() throws {
         let settings = try nodes.settings()
         try nodes.refuseLostSettings(in: settings)
-        let deployment = try nodes.deployment(of: settings, isQuiet: quiet)
+        var deployment = try nodes.deployment(of: settings, isQuiet: quiet)
+        if noEvictionWarning { deployment.acceptEviction() }
         let passed = PassedSettings(settings: settings, environment: ProcessInfo.processInfo.environment)
         let timing = try timing(deployment)
         let session = try RunSession(

@@ -40,6 +40,12 @@ struct Deployment: Sendable {
     /// How long a diagnostic query waits for a slow DNS, as `redlock run` would.
     var dnsTimeout: Nanoseconds { Nanoseconds(timeout ?? .seconds(10)) }
 
+    /// Has the effect of `accept=eviction` in every node's URL.
+    mutating func acceptEviction() {
+        for index in endpoints.indices { endpoints[index].acceptedWarnings.insert(.eviction) }
+        configuration.nodes = endpoints.map(RedlockConfiguration.Node.init)
+    }
+
     func key(of resource: String) -> LockKey { LockKey(prefix + resource) }
 
     /// The remaining restart quarantine of a plain node's server, or nil if its votes count.

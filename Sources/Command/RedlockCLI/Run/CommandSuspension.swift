@@ -31,7 +31,7 @@ struct CommandSuspension {
     init(at now: ContinuousClock.Instant) { began = now }
 
     /// - Parameters:
-    ///   - living: the living members of the ``CommandFamily``.
+    ///   - living: the living processes of the ``CommandWork``.
     ///   - nestedRuns: those of them that are `redlock` processes.
     mutating func next(for living: [ProcessEntry], nestedRuns: Set<pid_t>, commandGroup: pid_t?, at now: ContinuousClock.Instant) -> Step {
         let parents = Dictionary(living.map { ($0.pid, $0.parent) }) { first, _ in first }

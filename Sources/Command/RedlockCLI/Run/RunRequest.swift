@@ -133,7 +133,7 @@ struct RunRequest: Sendable {
     /// The line that shows a warning about a node; nil if the user's options silence it.
     ///
     /// Cron mails every line, and a warning about a server's settings is the same every night. So `--quiet` shows only
-    /// news: that a node's memory has really been full. That line names the option that turns it off.
+    /// news: that a node's memory has really been full.
     ///
     /// The warning about `throwaway=true` is always shown: it is a mistake in production, where cron's mail may be its only sign.
     func message(for warning: NodeWarning, about node: NodeEndpoint, hasEvicted: Bool) -> String? {
@@ -141,10 +141,8 @@ struct RunRequest: Sendable {
             let isSilenced = command.quiet && warning.topic != .throwaway
             return isSilenced || !warning.isShownByCommands ? nil : "warning: \(node) \(warning)"
         }
-        if command.noEvictionWarning || command.quiet && !hasEvicted { return nil }
-        let history = hasEvicted ? "has evicted keys, " : ""
-        let option = warning.acceptance == nil ? " (--no-eviction-warning accepts the risk)" : ""
-        return "warning: \(node) \(history)\(warning)\(option)"
+        if command.quiet && !hasEvicted { return nil }
+        return "warning: \(node) \(hasEvicted ? "has evicted keys, " : "")\(warning)"
     }
 
     /// The changes to our environment for the command. A nil value removes a variable.
