@@ -120,7 +120,9 @@ def store_keys(redlock: str, servers: list[Server]) -> None:
         subprocess.run([redlock, *command.split()], env=variables, check=True, stdout=subprocess.DEVNULL)
     for index, lock in enumerate(HELD):
         run = [redlock, "run", *lock.split(), "--ttl", "1h", "--name", f"holder-{index}"]
-        holder = subprocess.run(run + ["--", "sh", "-c", "kill -KILL $PPID"], env=variables, capture_output=True)
+        # The shell becomes redlock, whose process ID its command couldn't find in the same way in every version.
+        killing = ["sh", "-c", 'exec "$@" -- sh -c "kill -KILL $$"', "sh"]
+        holder = subprocess.run(killing + run, env=variables, capture_output=True)
         if holder.returncode != -9:
             sys.exit(f"{lock} was not acquired: {holder.stderr.decode()}")
     for server in servers:
