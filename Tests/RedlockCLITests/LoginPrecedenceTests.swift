@@ -80,6 +80,8 @@ struct LoginPrecedenceTests {
             try settings.setNodes([url], from: "--node")
             let replaced = ReplacedFile(ConfigurationReader(path: path.path, environment: [:]).outline(), in: [:])
             #expect((replaced.error(for: settings) != nil) == isRefused)
+            // Another hostname may be an alias.
+            #expect((replaced.warning(for: settings, isQuiet: true) != nil) == (isRefused || url == "redis://b"))
         }
     }
 

@@ -110,8 +110,10 @@ struct LostSettingsTests {
                 let result = try await program.shell("\(files); \(outer) --pass-nodes -- sh -c 'cd /; $R run x -nq -E 7 -- true'")
                 #expect(result.status == 7, "\(outer): \(result)")
             }
-            let replacing = try await program.shell("cd $D; $R run x --config file --pass-nodes -- $R run x -q --config other -- true")
-            #expect(replacing.status == 64, "\(replacing)")
+            for inner in ["$R run y -q --config other", "env REDLOCK_CONFIG=other $R run y -q"] {
+                let replacing = try await program.shell("cd $D; $R run x --config file --pass-nodes -- \(inner) -- true")
+                #expect(replacing.status == 64 && replacing.errors.contains("default; set REDLOCK_PREFIX here"), "\(replacing)")
+            }
         }
     }
 

@@ -140,12 +140,33 @@ extension EndToEnd {
             }
         }
 
-        @Test func `a background job that asks after the command's exit does not keep the lock`() async throws {
-            let files = ["job": "(until [ -f over ]; do sleep 0.05; done; read -r answer </dev/tty) &"]
-            try await typing("./redlock run x -- sh job; echo $? >status", files: files) { shell in
+        @Test func `a background job that asks after the command's exit gets an error, and harms no other job`() async throws {
+            let job = "sh background & (until [ -f ask ]; do sleep 0.05; done; read -r answer </dev/tty || touch over) &"
+            try await typing("./redlock run x -- sh job; echo $? >status", files: ["job": job, "background": Self.background]) { shell in
                 try await shell.wait(for: "keeping the lock", in: "screen")
-                try shell.create("over")
+                try shell.create("ask")
                 try await shell.wait(for: "0\n", in: "status")
+                #expect(shell["log"] == "done\n")
+            }
+        }
+
+        @Test func `a stopped job that the command has left does not keep the lock`() async throws {
+            let files = ["job": "set -m; sh -c 'kill -STOP $$; sleep 99' & wait $!; disown; exit 0"]
+            try await typing("./redlock run x -- bash job; echo $? >status", files: files) { shell in
+                try await shell.wait(for: "0\n", in: "status")
+            }
+        }
+
+        @Test func `the daemon of a nested run lives on after Ctrl-C`() async throws {
+            let files = ["job": "setsid -f sh daemon; sleep 1; echo $$ >script; exec sleep 99", "daemon": "echo $$ >left; exec sleep 99"]
+            let line = "./redlock run x --pass-nodes -- sh -c '\(noteRun); exec ./redlock run y -- sh job'"
+            try await typing(line, files: files) { shell in
+                _ = try await shell.pid(in: "script")
+                let (daemon, outer) = (try await shell.pid(in: "left"), try await shell.pid(in: "run"))
+                try shell.type("\u{3}")
+                try await eventually("the end of the run") { try ProcessTable.alive(among: [outer]).isEmpty }
+                #expect(try ProcessTable.alive(among: [daemon]) == [daemon])
+                kill(daemon, SIGKILL)
             }
         }
 

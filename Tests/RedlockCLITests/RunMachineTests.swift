@@ -96,7 +96,8 @@ struct RunMachineTests {
         Scenario("a signal is passed on", .signalled(SIGUSR1), gives: [.signalGroup(SIGUSR1)]),
         Scenario("after a signal the lock is held", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), gives: clear),
         Scenario(
-            "the run finishes when the process group is empty", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), .workGone(lockIsValid: true),
+            "the run finishes when the process group is empty", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true),
+            .workGone(lockIsValid: true),
             gives: [.finish(.status(9))]),
         Scenario(
             "remaining descendants are killed after the grace", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), .graceOver,
@@ -124,7 +125,8 @@ struct RunMachineTests {
         Scenario("Ctrl-Z is ignored during the grace", .lost(grace: second), .signalled(SIGTSTP), gives: []),
         Scenario("SIGKILL follows the grace", .lost(grace: second), .graceOver, gives: [.signalGroup(SIGKILL)]),
         Scenario(
-            "a loss always gives status 70", .lost(grace: second), .graceOver, .childEnded(.status(0), lockIsValid: false), .workGone(lockIsValid: true),
+            "a loss always gives status 70", .lost(grace: second), .graceOver, .childEnded(.status(0), lockIsValid: false),
+            .workGone(lockIsValid: true),
             gives: [.finish(.status(70))]),
         Scenario(
             "descendants share the command's grace", .lost(grace: second), .childEnded(.status(0), lockIsValid: true), gives: [.watchWork]),

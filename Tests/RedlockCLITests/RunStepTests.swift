@@ -157,7 +157,8 @@ extension EndToEnd {
         func `a daemon lives on if it has detached`() async throws {
             let setsid = #"python3 -c 'import os, sys; os.setsid(); os.execvp("sh", sys.argv[1:])'"#
             try await withStep(Self.idle) { _, program in
-                let holder = try await Holder(program, script: #"(\#(setsid) sh -c "$STEP" "$0" >/dev/null 2>&1 &); echo left >>"$0"; sleep 60"#)
+                let holder = try await Holder(
+                    program, script: #"(\#(setsid) sh -c "$STEP" "$0" >/dev/null 2>&1 &); echo left >>"$0"; sleep 60"#)
                 defer { holder.remove() }
                 try await holder.log.wait(for: "left")
                 holder.process.signal(SIGTERM)

@@ -81,7 +81,52 @@ extension EndToEnd {
             }
         }
 
-        @Test(arguments: [("", "sh waiting &"), ("", "echo | tee >(sh waiting)"), ("trap '' HUP;", "sh waiting &")])
+        /// Runs a job until its work has begun, lets `end` end the run, and expects the work to stop.
+        private func expectEnd(of job: String, options: String = "", by end: (SupervisedRun) async throws -> Void) async throws {
+            let files = ["job": job, "work": "trap '' TERM; echo $$ >worker; while [ -f job ]; do sleep 0.1; done"]
+            try await withRedisServer { server in
+                let line = "exec ./redlock run x --pass-nodes \(options) -- bash job"
+                try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: files) { run in
+                    let worker = try await run.pid(in: "worker")
+                    try await end(run)
+                    try await eventually("the end of the work") { try ProcessTable.alive(among: [worker]).isEmpty }
+                }
+            }
+        }
+
+        @Test func `the command's group ends if redlock and its guard are killed together`() async throws {
+            try await expectEnd(of: "sleep 0.2; sh work; true") { run in
+                let commandGuard = try await run.commandGuard()
+                run.signal(SIGSTOP)
+                kill(commandGuard, SIGKILL)
+                run.signal(SIGKILL)
+            }
+        }
+
+        /// To the outer run, that step looks like a daemon of the inner one.
+        @Test func `a step that a nested run is ending does not outlive the outer run`() async throws {
+            let inner = "./redlock run y --max-ttl 200s --ttl 200s --grace 90s -- sh -c 'echo $$ >script; setsid sh work; true'"
+            try await expectEnd(of: inner + " & echo $! >inner; wait", options: "--grace 100ms") { run in
+                let script = try await run.pid(in: "script")
+                kill(try await run.pid(in: "inner"), SIGTERM)
+                try await eventually("the end of the script") { try ProcessTable.alive(among: [script]).isEmpty }
+                run.signal(SIGTERM)
+            }
+        }
+
+        @Test func `with --on-lost ignore, the command outlives its guard`() async throws {
+            let files = ["job": "kill -KILL $PPID; sleep 0.5; exit 3"]
+            try await withRedisServer { server in
+                let line = "exec ./redlock run x --on-lost ignore -- bash job"
+                try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: files) { run in
+                    #expect(await run.process.waitUntilGone(seconds: 60) && run.process.exitCode == 3)
+                }
+            }
+        }
+
+        @Test(arguments: [
+            ("", "sh waiting &"), ("", "echo | tee >(sh waiting)"), ("trap '' HUP;", "sh waiting &"), ("", "trap '' HUP; sh waiting &"),
+        ])
         func `the lock is kept for background work, and one line says so`(caller: String, job: String) async throws {
             let files = ["job": job + "\nexit 3", "waiting": "while [ -f job ] && [ ! -f over ]; do sleep 0.05; done; echo done >log"]
             try await withRedisServer { server in

@@ -30,6 +30,8 @@ static const int forwarded_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR
 
 /// Set only in the guard.
 static struct child_run *own_run;
+static volatile sig_atomic_t has_kill_order;
+
 static bool adopts_orphans;
 
 long long child_now(void) {
@@ -44,13 +46,20 @@ long long child_now(void) {
 
 static long long least(long long one, long long other) { return one < other ? one : other; }
 
-/// Makes this process the parent of its orphaned descendants. Returns false where the system cannot.
-static bool adopt_orphans(void) {
+/// Sets whether this process becomes the parent of its orphaned descendants, if the system can do that.
+static void adopt_orphans(bool is_wanted) {
 #ifdef __linux__
-    return prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0;
+    adopts_orphans = prctl(PR_SET_CHILD_SUBREAPER, is_wanted ? 1 : 0, 0, 0, 0) == 0 && is_wanted;
 #else
-    return false;
+    (void)is_wanted;
 #endif
+}
+
+void child_report_status(struct child_run *run, int status) {
+    if (run->has_ended) return;
+    run->has_exited = WIFEXITED(status);
+    run->has_ended = WIFEXITED(status) || WIFSIGNALED(status);
+    run->status = status;
 }
 
 // MARK: In the guard
@@ -63,18 +72,48 @@ static void signal_redlock(int number) {
 
 static void wake_up(int number) { (void)number; }
 
+static void take_kill_order(int number) {
+    (void)number;
+    has_kill_order = true;
+}
+
+/// Like waitpid for any child, but first reads what only the command's zombie can tell.
+static pid_t next_change(struct child_run *run, int *status) {
+    pid_t child = -1;
+#ifdef __linux__
+    siginfo_t info = {0};
+    if (waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WCONTINUED | WNOHANG | WNOWAIT) != 0) return -1;
+    if (info.si_pid == 0) return 0;
+    child = info.si_pid;
+    struct child_process row;
+    bool is_commands_exit = child == run->command && !run->has_ended && info.si_code == CLD_EXITED;
+    if (is_commands_exit && child_read_process(child, &row) && row.ignored >> (SIGHUP - 1) & 1) run->inherits_ignored_hang_up = true;
+#else
+    (void)run;
+#endif
+    return waitpid(child, status, WNOHANG | WUNTRACED | WCONTINUED);
+}
+
+/// Leaves the command's background jobs as a shell leaves them when it exits.
+static void let_go_of_jobs(struct child_run *run) {
+    // The group may have programs under nohup.
+    child_disarm_tripwire();
+    // With a parent in its session, a job that reads the terminal would stop, and keep the lock forever. Without one, the read fails.
+    // The leader of a group cannot start a session.
+    if (adopts_orphans && setpgid(0, getpgid(run->redlock)) == 0 && setsid() < 0) setpgid(0, 0);
+}
+
 /// Reaps the children that have ended, and reports to `redlock`. Exits when no descendant is left.
 static void reap(struct child_run *run) {
     bool has_news = false;
     int status;
     pid_t child;
-    while ((child = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED)) > 0) {
+    while ((child = next_change(run, &status)) > 0) {
         bool is_end = WIFEXITED(status) || WIFSIGNALED(status);
         if (is_end) run->sightings[child] = 0;
         if (child == run->command && !run->has_ended) {
-            run->has_exited = WIFEXITED(status);
-            run->has_ended = is_end;
-            run->status = status;
+            if (WIFEXITED(status)) let_go_of_jobs(run);
+            child_report_status(run, status);
             has_news = true;
         }
         has_news |= is_end && run->has_ended;
@@ -120,6 +159,7 @@ static bool sleep_for(long long milliseconds, bool watches_redlock) {
     sigset_t blocked;
     sigfillset(&blocked);
     sigdelset(&blocked, SIGCHLD);
+    sigdelset(&blocked, GUARD_KILL_ORDER);
     for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) sigdelset(&blocked, forwarded_signals[index]);
     fd_set input;
     FD_ZERO(&input);
@@ -150,11 +190,11 @@ static void end_work(struct child_run *run) {
     run->has_acted = true;
     signal_redlock(SIGCHLD);
     long long grace_end = least(child_now() + run->grace, run->deadline);
-    if (child_now() < grace_end) {
+    if (child_now() < grace_end && !has_kill_order) {
         child_ask_group_to_end(run, SIGTERM);
         child_signal_group(run, SIGCONT);
     }
-    while (child_now() < grace_end) {
+    while (child_now() < grace_end && !has_kill_order) {
         if (!has_work(run, &has_group)) return;
         if (!has_group) child_terminate_steps(run);
         sleep_for(least(ENDING_TICK, grace_end - child_now()), false);
@@ -172,13 +212,15 @@ static _Noreturn void watch(struct child_run *run) {
     for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) sigaction(forwarded_signals[index], &action, NULL);
     action.sa_handler = wake_up;
     sigaction(SIGCHLD, &action, NULL);
+    action.sa_handler = take_kill_order;
+    sigaction(GUARD_KILL_ORDER, &action, NULL);
     bool must_end_work = run->needs_lock, is_redlock_gone = false;
     for (long long next_sighting = child_now() + TICK;;) {
         reap(run);
         long long time_left = must_end_work ? run->deadline - run->grace - child_now() : TICK;
-        if (must_end_work && (is_redlock_gone || time_left <= 0)) {
-            must_end_work = false;
+        if (has_kill_order || (must_end_work && (is_redlock_gone || time_left <= 0))) {
             end_work(run);
+            must_end_work = has_kill_order = false;
         }
         if (is_redlock_gone) _exit(0);
         if (adopts_orphans && !run->has_ended && child_now() >= next_sighting) next_sighting = sight_orphans(run) + child_now();
@@ -198,7 +240,7 @@ static _Noreturn void become_guard(
     run->root = run->guard = getpid();
     child_leave_group(0);
     child_rename(GUARD_NAME);
-    adopts_orphans = adopt_orphans();
+    adopt_orphans(true);
     if (getppid() != run->redlock) _exit(0);
     // The command waits until the guard has closed its descriptors. A guard that it stopped earlier would keep `redlock` waiting.
     int gate[2], error = child_open_pipe(gate);
@@ -208,7 +250,7 @@ static _Noreturn void become_guard(
     if (command == 0) {
         child_leave_group(ignored);
 #ifdef __linux__
-        // This ends at least the command itself if `redlock` and the guard are killed together.
+        // The tripwire is armed only a moment after the command's start.
         if (run->needs_lock) prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
 #endif
         close(gate[1]);
@@ -225,6 +267,7 @@ static _Noreturn void become_guard(
     close(result);
     // The caller and the nodes must notice when `redlock` closes its output or a socket.
     child_keep_only(lifeline);
+    if (run->needs_lock) child_arm_tripwire(command);
     watch(run);
 }
 
@@ -260,13 +303,14 @@ int child_start(
     struct child_run *run = mmap(NULL, sizeof *run, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANON | MAP_NORESERVE, -1, 0);
     if (run == MAP_FAILED) return errno;
     run->redlock = getpid();
+    run->session = getsid(0);
     run->needs_lock = needs_lock;
     run->inherits_ignored_hang_up = ignored >> SIGHUP & 1;
     run->status = -1;
     run->generation = 1;
     child_give_orders(run, orders);
     // If the guard is killed, its children come to us.
-    adopt_orphans();
+    adopt_orphans(true);
     int lifeline[2], error = child_open_pipe(lifeline);
     if (!error) {
         error = start_guard(run, path, arguments, environment, ignored, lifeline);
@@ -297,3 +341,7 @@ bool child_guard_has_acted(struct child_run *run) { return run->has_acted; }
 bool child_is_over(struct child_run *run) { return run->is_over; }
 
 void child_succeed_guard(struct child_run *run) { run->root = run->redlock; }
+
+bool child_adopts_orphans(void) { return adopts_orphans; }
+
+void child_stop_adopting(void) { adopt_orphans(false); }

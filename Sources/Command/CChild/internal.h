@@ -11,6 +11,9 @@
 /// The guard's process name. It does not contain "redlock", so that `pkill -9 redlock` leaves the guard to end the work.
 #define GUARD_NAME "lock-guard"
 
+/// Tells the guard of a nested run to kill its work at once. Only that guard knows which of its orphans are work.
+#define GUARD_KILL_ORDER SIGALRM
+
 /// No system has higher process IDs.
 #define PID_LIMIT (1 << 22)
 
@@ -19,9 +22,12 @@ enum { SETTLED = 2 };
 
 struct child_run {
     // Constant once the command has started.
-    pid_t redlock, guard, command;
+    pid_t redlock, guard, command, session;
     long long guard_start;
-    bool needs_lock, inherits_ignored_hang_up;
+    bool needs_lock;
+
+    /// Whether the caller or the command itself ignores SIGHUP. Every descendant inherits that, so it is no sign of nohup.
+    _Atomic bool inherits_ignored_hang_up;
 
     // The fields of `child_orders`.
     _Atomic long long deadline, grace;
@@ -73,6 +79,13 @@ void child_rename(const char *name);
 /// Executes the command in a forked process. Returns only on failure, with an errno value.
 int child_execute(const char *path, char **arguments, char **environment, pid_t redlock);
 
+// MARK: tripwire.c
+
+/// On Linux, makes the system send SIGKILL to a process group when this process ends.
+void child_arm_tripwire(pid_t group);
+
+void child_disarm_tripwire(void);
+
 // MARK: process_table.c
 
 struct child_table child_read_table(void);
@@ -105,6 +118,6 @@ void child_mark_descendants(const struct child_run *run, struct child_table tabl
 /// Sets `is_spared` and `is_work`.
 ///
 /// - Parameter sessions: room for as many sessions as the table has rows, and one more.
-void child_mark_work(const struct child_run *run, pid_t session, struct child_table table, struct verdict *verdicts, pid_t *sessions);
+void child_mark_work(const struct child_run *run, struct child_table table, struct verdict *verdicts, pid_t *sessions);
 
 #endif

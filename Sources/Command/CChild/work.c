@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /// What a reading of the table is for.
 struct reading {
@@ -72,7 +71,7 @@ static void judge(struct child_run *run, struct reading reading, struct child_ta
         bool ignores_hang_up = (row->ignored >> (SIGHUP - 1) & 1) && !run->inherits_ignored_hang_up;
         verdict->is_under_nohup = ignores_hang_up || child_has_nohup_variable(row->pid);
     }
-    child_mark_work(run, getsid(0), table, verdicts, sessions);
+    child_mark_work(run, table, verdicts, sessions);
 }
 
 static void record(struct child_run *run, pid_t last_pid, struct child_table table, const struct verdict *verdicts) {
@@ -187,18 +186,25 @@ bool child_terminate_steps(struct child_run *run) {
     return work.has_steps;
 }
 
+static void kill_all(struct child_table work) {
+    // All stop first, so that no script answers the death of its step with another.
+    for (const struct child_process *row = work.rows; row < work.rows + work.count; row++) {
+        if (!row->is_guard) kill(row->pid, SIGSTOP);
+    }
+    for (const struct child_process *row = work.rows; row < work.rows + work.count; row++) {
+        kill(row->pid, row->is_guard ? GUARD_KILL_ORDER : SIGKILL);
+        if (row->is_guard) kill(row->pid, SIGCONT);
+    }
+    free(work.rows);
+}
+
 bool child_kill_work(struct child_run *run) {
     // The group must neither work nor start steps while the table is read, but its death would orphan the steps.
     child_signal_group(run, SIGSTOP);
     struct child_work work = survey(run, CLAIM_BEFORE);
-    // All stop first, so that no script answers the death of its step with another.
-    for (int index = 0; index < work.table.count; index++) kill(work.table.rows[index].pid, SIGSTOP);
-    for (int index = 0; index < work.table.count; index++) kill(work.table.rows[index].pid, SIGKILL);
-    free(work.table.rows);
+    kill_all(work.table);
     bool is_delivered = child_signal_group(run, SIGKILL);
     // Steps may have forked since the reading.
-    struct child_table rest = survey(run, CLAIM_AFTER).table;
-    for (int index = 0; index < rest.count; index++) kill(rest.rows[index].pid, SIGKILL);
-    free(rest.rows);
+    kill_all(survey(run, CLAIM_AFTER).table);
     return is_delivered || !work.has_group;
 }

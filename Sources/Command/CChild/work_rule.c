@@ -61,10 +61,10 @@ static bool contains(const pid_t *sessions, int count, pid_t session) {
     return false;
 }
 
-void child_mark_work(const struct child_run *run, pid_t session, struct child_table table, struct verdict *verdicts, pid_t *sessions) {
+void child_mark_work(const struct child_run *run, struct child_table table, struct verdict *verdicts, pid_t *sessions) {
     mark_spared(run, table, verdicts);
     int session_count = 0;
-    sessions[session_count++] = session;
+    sessions[session_count++] = run->session;
     for (bool has_grown = true; has_grown;) {
         has_grown = false;
         for (int index = 0; index < table.count; index++) {

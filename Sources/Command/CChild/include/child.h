@@ -90,6 +90,14 @@ bool child_is_over(struct child_run *run);
 /// Makes `redlock` look for the work among its own descendants, because the guard has died.
 void child_succeed_guard(struct child_run *run);
 
+/// Stores a status of the command for `child_take_status`. The command's parent calls this.
+void child_report_status(struct child_run *run, int status);
+
+/// Whether the guard's children come to this process if the guard dies. Only on Linux.
+bool child_adopts_orphans(void);
+
+void child_stop_adopting(void);
+
 // MARK: The work
 
 /// The command and its living descendants, except daemons. work_rule.c has the rule.
@@ -116,7 +124,8 @@ bool child_ask_group_to_end(struct child_run *run, int number);
 /// Sends SIGTERM to the work outside the command's group, unless that was done before. Returns whether a process has got it.
 bool child_terminate_steps(struct child_run *run);
 
-/// Sends SIGKILL to all work. Returns false if the system denies that for the command's group.
+/// Sends SIGKILL to all work. A nested run's guard is instead told to do the same. Returns false if the system denies the signal for the
+/// command's group.
 bool child_kill_work(struct child_run *run);
 
 // MARK: The listener

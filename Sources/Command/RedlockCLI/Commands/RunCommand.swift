@@ -13,8 +13,8 @@ struct RunCommand: ParsableCommand, Sendable {
         abstract: "Run a command while holding a lock.",
         usage: "redlock run RESOURCE ... [OPTIONS] -- COMMAND [ARGUMENTS]",
         discussion: """
-            Waits for the lock, runs COMMAND, and releases the lock when COMMAND and its background jobs have exited. Programs started \
-            with nohup or setsid are not waited for. Put pipes and redirections inside -c '...'. Otherwise, \
+            Waits for the lock, runs COMMAND, and releases the lock when COMMAND and its background jobs have exited. Start a program \
+            with setsid -f if it must outlive the lock. Put pipes and redirections inside -c '...'. Otherwise, \
             your shell runs them even if the lock isn't acquired.
 
             The lock is renewed while COMMAND runs. If renewal fails, COMMAND gets SIGTERM and, after a grace period, SIGKILL, both before \

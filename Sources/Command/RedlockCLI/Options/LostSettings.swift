@@ -28,10 +28,12 @@ enum LostSettings {
 
     /// Why a run must not go on with the defaults of shared settings; nil if it may.
     static func error(about removed: RemovedVariables, in settings: Settings) -> String? {
-        let lost = defaulted(removed, in: settings)
+        let hidden = defaulted(removed, in: settings)
+        let lost = shared.filter { hidden.contains($0) || removed.contains(passedKey: $0) && settings.wouldUse(defaultFileKey: $0) }
         guard !lost.isEmpty else { return nil }
+        let passing = hidden.isEmpty ? "" : "add --pass-nodes to each outer run, or "
         return "an outer `redlock run` has set \(lost.joined(separator: ", ")), and this run would use the default; "
-            + "add --pass-nodes to each outer run, or set \(lost.map(Setting.variable).joined(separator: ", ")) here (empty for the default)"
+            + "\(passing)set \(lost.map(Setting.variable).joined(separator: ", ")) here (empty for the default)"
     }
 
     /// The warning about removed variables that would have decided an essential setting.
@@ -39,8 +41,10 @@ enum LostSettings {
     /// - Parameter replacesFile: whether `--config` is given, so that the file of REDLOCK_CONFIG would not have applied.
     static func warning(about removed: RemovedVariables, in settings: Settings, replacesFile: Bool) -> String? {
         let defaulted = defaulted(removed, in: settings)
-        var lost = essential.filter { defaulted.contains($0) || removed.contains(Setting.variable($0)) && settings.wouldUse(variableFor: $0) }
-            .map(Setting.variable)
+        var lost = essential.filter {
+            defaulted.contains($0) || removed.contains(Setting.variable($0)) && settings.wouldUse(variableFor: $0)
+        }
+        .map(Setting.variable)
         let lostKeys = essential.filter { removed.contains(fileKey: $0) && settings.wouldUse(defaultFileKey: $0) }
         if !replacesFile, !lostKeys.isEmpty { lost.append("REDLOCK_CONFIG (\(lostKeys.joined(separator: ", ")))") }
         guard !lost.isEmpty else { return nil }

@@ -94,7 +94,7 @@ struct NodeOptions: ParsableArguments, Sendable {
         if let error = replaced.error(for: settings) { throw ValidationError(error) }
     }
 
-    /// - Parameter isQuiet: whether to leave out the warnings about a replaced file and certificates.
+    /// - Parameter isQuiet: whether to leave out the warnings about certificates, and about a replaced file of other servers.
     func deployment(of settings: Settings, isQuiet: Bool) throws -> Deployment {
         let environment = ProcessInfo.processInfo.environment
         // This warning comes even with `--quiet`, because cron's mail may be its only reader. It also explains some of the errors below.
@@ -104,11 +104,11 @@ struct NodeOptions: ParsableArguments, Sendable {
         try settings.refuseUserWithoutPassword(in: deployment)
         deployment.commandTemplate = CommandTemplate(
             config: config, nodeCount: node.count, prefix: prefix, maxTTL: maxTtl, failover: failover)
-        guard !isQuiet else { return deployment }
         if config != nil {
             let replaced = ReplacedFile(ConfigurationReader(defaultFileIn: environment).outline(), in: environment)
-            if let warning = replaced.warning(for: settings) { StandardError.log(warning) }
+            if let warning = replaced.warning(for: settings, isQuiet: isQuiet) { StandardError.log(warning) }
         }
+        guard !isQuiet else { return deployment }
         for node in deployment.endpoints {
             if let warning = NodeWarning(aboutCertificateOf: node), !node.accepts(warning) { StandardError.log("\(node) \(warning)") }
         }

@@ -47,7 +47,9 @@ struct PassedSettings {
         for group in accessGroups where isFileLost || group.keys.contains(where: { environment[Setting.variable($0)] != nil }) {
             values.merge(group) { $1 }
         }
-        var changes: [String: String?] = [RemovedVariables.variable: RemovedVariables(in: environment).value]
+        var removed = RemovedVariables(in: environment)
+        removed.insert(passedKeys: LostSettings.sharedKeys(changedBy: settings.values))
+        var changes: [String: String?] = [RemovedVariables.variable: removed.value]
         for (key, text) in values { changes.updateValue(text.map { Self.variableText($0, key: key) }, forKey: Setting.variable(key)) }
         if values["prefix"] == "" { changes[Self.emptyPrefixVariable] = "1" }
         return changes

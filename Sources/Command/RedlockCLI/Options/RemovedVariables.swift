@@ -35,7 +35,12 @@ struct RemovedVariables {
     /// Whether an outer run had a shared setting that was not at its default.
     func contains(sharedKey key: String) -> Bool { entries.contains(Self.entry(forSharedKey: key)) }
 
+    /// Whether an outer run has passed such a setting on. The command may have replaced it since, as by its own REDLOCK_CONFIG.
+    func contains(passedKey key: String) -> Bool { entries.contains(Self.entry(forPassedKey: key)) }
+
     mutating func insert(sharedKeys: [String]) { entries.formUnion(sharedKeys.map(Self.entry(forSharedKey:))) }
+
+    mutating func insert(passedKeys: [String]) { entries.formUnion(passedKeys.map(Self.entry(forPassedKey:))) }
 
     /// Adds the variables that this run removes. Those that are empty have had no effect, and are left out.
     ///
@@ -49,4 +54,6 @@ struct RemovedVariables {
     private static func entry(forFileKey key: String) -> String { "\(fileVariable):\(key)" }
 
     private static func entry(forSharedKey key: String) -> String { "\(Setting.variable(key)):set" }
+
+    private static func entry(forPassedKey key: String) -> String { "\(Setting.variable(key)):passed" }
 }

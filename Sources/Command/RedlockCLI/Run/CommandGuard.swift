@@ -7,7 +7,13 @@ struct CommandGuard: @unchecked Sendable {
     /// The memory that we share with the guard, which is never unmapped. It is safe to share, hence `@unchecked Sendable`.
     let run: OpaquePointer
 
-    private var process: pid_t { child_guard(run) }
+    /// How long the guard of an outer run needs to recognize an orphan as a daemon.
+    static let settlingTime = Duration.milliseconds(400)
+
+    var process: pid_t { child_guard(run) }
+
+    /// Whether the guard has exited because no descendant is left.
+    var isOver: Bool { child_is_over(run) }
 
     /// Whether the guard has begun to end the work, because its deadline was near.
     var hasActed: Bool { child_guard_has_acted(run) }
@@ -19,13 +25,14 @@ struct CommandGuard: @unchecked Sendable {
         var isKilled = false
         var status: Int32 = 0
         // As process 1, we are also the parent of strangers' orphans.
-        while case let pid = waitpid(-1, &status, WNOHANG | WUNTRACED), pid > 0 {
+        while case let pid = waitpid(-1, &status, WNOHANG | WUNTRACED | WCONTINUED), pid > 0 {
+            if pid == child_command(run) { child_report_status(run, status) }
             guard pid == process else { continue }
             if WaitStatus(status).stopSignal != nil {
                 // A stopped guard would neither report nor act.
                 kill(process, SIGCONT)
-            } else {
-                isKilled = !child_is_over(run)
+            } else if WaitStatus(status).end != nil {
+                isKilled = !isOver
             }
         }
         if isKilled { child_succeed_guard(run) }
@@ -34,6 +41,8 @@ struct CommandGuard: @unchecked Sendable {
 
     /// Ends the guard, which stays for as long as it has daemons as children. A message would not do, because a stopped guard reads none.
     func dismiss() {
+        // An outer run would take our children for work.
+        child_stop_adopting()
         if isRunning() { kill(process, SIGKILL) }
     }
 

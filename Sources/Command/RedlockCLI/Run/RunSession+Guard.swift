@@ -1,4 +1,5 @@
 import CChild
+import Foundation
 import Redlock
 
 /// Keeps the orders of the ``CommandGuard`` up to date, and notices what happens to it.
@@ -34,10 +35,17 @@ extension RunSession {
         executor.after(request.timing.reserve / 4) { self.keepGuardInformed() }
     }
 
+    /// Gives an outer run time to recognize the daemons that it has just adopted from us. It distrusts new orphans once we pass on Ctrl-C.
+    func letDaemonsSettle() {
+        guard machine.hasOuterRun, machine.usesTerminal, machine.ownOutcome == nil, !machine.isAskedToEnd else { return }
+        if child?.commandGuard.isOver == false { usleep(useconds_t(CommandGuard.settlingTime / .microseconds(1))) }
+    }
+
     /// Tells the machine if the guard has acted or died. Call this before any report of the guard, whose signal may have ended the command.
     func pollGuard() {
         guard let commandGuard = child?.commandGuard else { return }
-        if commandGuard.pollDeath() {
+        // With `--on-lost ignore`, the guard only reports on the command, which we can do as its new parent.
+        if commandGuard.pollDeath(), request.timing.onLost != .ignore || !child_adopts_orphans() {
             lossExplanation = "the guard process of the lock on \(request.name) was killed"
             handle(.guardDied)
         }

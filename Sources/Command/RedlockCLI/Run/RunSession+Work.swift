@@ -12,7 +12,11 @@ extension RunSession {
         reclaimTerminal(restoringModes: machine.ownOutcome != .status(0))
         // The guard reports each exit of an orphan. Only a process that detaches has to be polled for.
         keepPollingWork(next: .milliseconds(5), atMost: .seconds(1))
-        executor.after(Self.silentWait) { self.announceBackgroundWork() }
+        executor.after(Self.silentWait) {
+            guard self.machine.awaitsBackgroundWork, let reading = self.work?.read(), !reading.isEmpty else { return }
+            self.wake(stoppedAmong: reading.processes)
+            self.announceWait(for: reading.processes)
+        }
     }
 
     /// Polls with exponential backoff until the work is gone.
@@ -25,9 +29,8 @@ extension RunSession {
     /// Tells the machine if the command and the rest of the work are gone.
     func pollWork() {
         var isGone = false
-        if machine.awaitsBackgroundWork, let reading = work?.read() {
-            isGone = reading.isEmpty
-            hangUp(stoppedAmong: reading.processes)
+        if machine.awaitsBackgroundWork {
+            isGone = work?.read().isEmpty == true
         } else if case .ending(_?, _) = machine.state {
             isGone = work?.pollSurvivors() != true
             if machine.hasCommandExited, work?.hasTerminatedSteps == true { announceLeftovers() }
@@ -38,23 +41,24 @@ extension RunSession {
         handle(.workGone(lockIsValid: isLockValid))
     }
 
-    /// Treats background work that waits for the terminal as the system treats a stopped job whose shell has exited. Nobody would ever
-    /// resume it, so it would keep the lock forever.
-    private func hangUp(stoppedAmong processes: [ProcessEntry]) {
-        guard terminal != nil, machine.state == .running(stop: nil), isLockValid else { return }
-        for process in processes where process.isStopped && process.stopSignal != SIGSTOP {
-            kill(process.pid, SIGHUP)
+    /// Hangs up the stopped jobs that the command has left, as the system does when a shell exits. Nobody would ever resume them, so they
+    /// would keep the lock forever. The command's own group is only resumed: it stops whole if one member reads the terminal.
+    private func wake(stoppedAmong processes: [ProcessEntry]) {
+        guard let child, machine.state == .running(stop: nil), isLockValid else { return }
+        let adoptedGroups = Set(processes.filter { $0.parent == child.commandGuard.process }.map(\.group))
+        let stoppedGroups = adoptedGroups.intersection(processes.filter(\.isStopped).map(\.group))
+        for process in processes where stoppedGroups.contains(process.group) {
+            if process.group != child.group { kill(process.pid, SIGHUP) }
             kill(process.pid, SIGCONT)
         }
     }
 
-    private func announceBackgroundWork() {
-        guard machine.awaitsBackgroundWork, let reading = work?.read(), !reading.isEmpty else { return }
-        var names = reading.processes.prefix(3).map { "\(Escaping.name($0.name)) (pid \($0.pid))" }
-        if reading.processes.count > names.count { names.append("\(reading.processes.count - names.count) more") }
+    private func announceWait(for processes: [ProcessEntry]) {
+        var names = processes.prefix(3).map { "\(Escaping.name($0.name)) (pid \($0.pid))" }
+        if processes.count > names.count { names.append("\(processes.count - names.count) more") }
         RunMessages.log(
             "the command has exited; keeping the lock on \(request.name) and waiting for "
                 + (names.isEmpty ? "its process group" : names.joined(separator: ", "))
-                + "; start a program with setsid if it must outlive the lock")
+                + "; start a program with setsid -f if it must outlive the lock")
     }
 }

@@ -75,6 +75,7 @@ final class RunSession: @unchecked Sendable {
         }
         child?.commandGuard.reap()
         CommandGuard.reapEndedChildren()
+        letDaemonsSettle()
         RunMessages.finish(within: 2)
         return outcome ?? .status(ExitStatus.lost)
     }
