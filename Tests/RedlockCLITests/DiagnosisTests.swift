@@ -384,9 +384,9 @@ struct DiagnosisTests {
         func settings(_ nodes: Int = 5, _ name: String = "n", maxTTL: Int64 = 60, prefix: String = "") throws -> SharedSettings {
             try deployment(nodes, name, maxTTL: maxTTL, prefix: prefix).sharedSettings
         }
-        func list(_ clients: [(String, SharedSettings)]) -> Set<ConnectedClient> {
+        func list(_ clients: [(String, SharedSettings)], fields: String = "") -> ClientList {
             let lines = clients.enumerated().map { "addr=10.0.0.\($0.offset):5 name=\($0.element.1.name(behind: $0.element.0))" }
-            return ClientList(lines.joined(separator: "\n")).clients
+            return ClientList(lines.map { $0 + fields }.joined(separator: "\n"))
         }
         let same = try deployment()
         func found(_ clients: [(String, SharedSettings)], own: Deployment? = nil, unused: Int? = nil) -> [Finding] {
@@ -394,8 +394,8 @@ struct DiagnosisTests {
             problems(
                 { all in
                     all[0].clients = list(clients)
-                    all[1].clients = list(clients).filter { $0.host == "10.0.0.0" }
-                    if let unused { all[unused].clients = [] }
+                    all[1].clients = list(Array(clients.prefix(1)))
+                    if let unused { all[unused].clients = ClientList("") }
                 }, settings: { $0.deployment = own ?? same })
         }
         #expect(
@@ -411,7 +411,13 @@ struct DiagnosisTests {
         let fewer = only(found(usual + [("d", try settings(3))]), .clients, .error, [])
         #expect(fewer?.why.contains("While d@10.0.0.3 is running with 3 nodes, a new client with 5 acquires no locks") == true)
         let longer = only(found(usual + [("d", try settings(maxTTL: 100))]), .clients, .error, [])
-        #expect(longer?.why.contains("Clients that have seen d@10.0.0.3 keep its pauses of about 101 s") == true)
+        #expect(longer?.why.contains("Clients that have seen d@10.0.0.3 keep pauses of about 101 s") == true)
+        let idle = try list(usual + [("d", settings(3, maxTTL: 100))], fields: " idle=900")
+        let gone = only(problems({ $0[0].clients = idle }, settings: { $0.deployment = same }), .clients, .error, [])
+        #expect(gone?.why == Finding.Check.clients.why, "clients ignore idle connections")
+        let refused = ClientList("addr=10.0.0.9:5 name=d;refused")
+        let refusal = only(problems({ $0[0].clients = refused }, settings: { $0.deployment = same }), .clients, .warning, [])
+        #expect(refusal?.detail.hasPrefix("d@10.0.0.9 acquires no locks") == true)
         _ = only(found(usual + [("d", try settings(5, "m"))]), .clients, .warning, [])
         // Other hosts are aliases if their clients are on every node, and otherwise nobody knows.
         let aliased = try list(usual + [("d", settings(5, "m"))])

@@ -1,6 +1,7 @@
 import FaultyLinks
 import Logging
 import NIOCore
+import NIOPosix
 import RedisServers
 import Redlock
 import TestSupport
@@ -101,6 +102,59 @@ import Testing
                         try await three.acquire("other", ttl: .seconds(30)).release()
                     }
                 }
+            }
+        }
+    }
+
+    /// Runs `body` with a new client that lists only `server`, which has 101 other connections.
+    private func withCrowd(
+        on server: RedisServer, nameLength: Int = 1, after command: String = "PING", _ body: (Redlock, RecordedLog) async throws -> Void
+    ) async throws {
+        let naming = "*3\r\n$6\r\nCLIENT\r\n$7\r\nSETNAME\r\n$\(nameLength)\r\n\(String(repeating: "a", count: nameLength))\r\n"
+        var crowd: [any Channel] = []
+        defer { for channel in crowd { channel.close(promise: nil) } }
+        for _ in 0...100 {
+            let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            let channel = try await bootstrap.connect(host: "127.0.0.1", port: server.port).get()
+            crowd.append(channel)
+            try await channel.writeAndFlush(ByteBuffer(string: naming)).get()
+        }
+        try await eventually("the crowd has its names") { try await server.cli("CLIENT", "LIST").utf8.count > 101 * nameLength }
+        try await server.perform(command.split(separator: " ").map(String.init))
+        var configuration = RedlockConfiguration.test([server.url])
+        (configuration.lanes, configuration.attemptTimeout, configuration.connection.timeout) = (1, .seconds(20), .seconds(20))
+        let log = RecordedLog(from: .debug)
+        let redlock = try Redlock(configuration: configuration, logger: log.logger)
+        try await ending(with: { await redlock.shutdown() }) { try await body(redlock, log) }
+    }
+
+    @Test(arguments: ["SET redlock.probe:census0 1 PX 700", "CONFIG SET maxmemory 1"])
+    func `a client finds a conflict on a crowded server, although it cannot take a turn at first`(obstacle: String) async throws {
+        try await withRedisFleet(3) { fleet in
+            try await withRedlock(fleet.urls) { three in
+                try await three.acquire("a", ttl: .seconds(5)).release()
+                try await eventually("it is connected") { try await fleet[0].cli("CLIENT", "LIST").contains("nodes3-") }
+                try await withCrowd(on: fleet[0], after: obstacle) { one, log in
+                    _ = try await refusal(of: one)
+                    try await eventually("the conflict") { log.lines.contains { $0.contains("lists 3 nodes instead of 1") } }
+                }
+            }
+        }
+    }
+
+    @Test func `a client that gets no turn acquires locks all the same`() async throws {
+        try await withRedisServer { server in
+            try await withCrowd(on: server, after: "SET redlock.probe:census0 1") { redlock, _ in
+                try await redlock.acquire("a", ttl: .seconds(5)).release()
+            }
+        }
+    }
+
+    @Test func `a list of clients that is too long to read costs no lock connection`() async throws {
+        try await withRedisServer { server in
+            try await withCrowd(on: server, nameLength: 90_000) { redlock, log in
+                try await redlock.acquire("a", ttl: .seconds(30)).release()
+                #expect(!log.lines.contains { $0.contains("MiB") }, "\(log.lines)")
             }
         }
     }

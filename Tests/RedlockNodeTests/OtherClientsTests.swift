@@ -72,6 +72,21 @@ import Testing
         }
     }
 
+    @Test func `a client that is missing after a new connection counts until it is seen again, or its locks have expired`() throws {
+        let (conflict, nobody) = (try list(settings(nodes: 1)), ClientList(""))
+        func standing(after lists: (ClientList, second: Int64)...) throws -> ConflictTracker.Standing {
+            var tracker = ConflictTracker(own: try settings())
+            tracker.record(conflict, of: NodeID(0), at: at(0))
+            tracker.recordConnection(to: NodeID(0))
+            for (list, second) in lists { tracker.record(list, of: NodeID(0), at: at(second)) }
+            tracker.advance()
+            return tracker.standing
+        }
+        #expect(try standing(after: (nobody, 1), (nobody, 60)) == .withdrawn)
+        #expect(try standing(after: (nobody, 61)) == .returning)
+        #expect(try standing(after: (conflict, 1), (nobody, 2)) == .returning)
+    }
+
     @Test func `a name with impossible settings has no effect`() {
         let huge = Int64.max
         for fields in ["ttl\(huge);drift1;nodes1", "ttl1;drift\(huge);nodes1", "ttl1;drift1;nodes\(huge)", "ttl1;drift1;nodes0"] {
@@ -83,7 +98,9 @@ import Testing
     @Test func `clients of a crowded server take turns, and ask less often`() {
         #expect(CensusPacing(connections: 100).turn(prefix: "p:", lane: 0, of: 1) == nil)
         let crowded = CensusPacing(connections: 1_000)
-        #expect(crowded.turn(prefix: "p:", lane: 1, of: 2) == ["SET", "p:redlock.probe:census1", "1", "NX", "PX", "200"])
+        #expect(crowded.turn(prefix: "p:", lane: 1, of: 2)?.command == ["SET", "p:redlock.probe:census1", "1", "NX", "PX", "200"])
+        #expect([false, true].map { crowded.turn(prefix: "", lane: 0, of: 1, waits: $0)?.retries } == [0, 9])
+        #expect(CensusPacing(connections: 101).turn(prefix: "", lane: 0, of: 1, waits: true)?.retries == 20)
         #expect(crowded.routineInterval == .seconds(1_000) && crowded.validity == .seconds(10))
     }
 
@@ -97,6 +114,13 @@ import Testing
         #expect(try pause(settings(suffix: "?failover=5s", maxTTL: 100)) == .milliseconds(101_002))
         #expect(try pause(settings(suffix: "?failover=5s", drift: 500_000)) == .milliseconds(90_002))
         #expect(try #require(try pause(settings(suffix: "?failover=20s"))) > .seconds(85))
+    }
+
+    @Test func `the pause that is reported covers both clients, and is longer than the own one`() throws {
+        #expect(try settings().pause(lengthenedBy: settings(maxTTL: 10, drift: 20_000)) == nil)
+        let own = try settings(suffix: "?failover=5s")
+        let pause = try #require(try own.pause(lengthenedBy: settings(suffix: "?failover=20s", maxTTL: 10)))
+        #expect(try pause == settings(suffix: "?failover=20s").pauseBasis?.pause)
     }
 
     private static let longer = PauseBasis(longestLock: .seconds(60), drift: DriftBound())
@@ -144,6 +168,29 @@ import Testing
         _ = node.examine(reading, isHandshake: true)
         node.keyLoss.checkCount(evictedKeys: 1, commands: 1, at: at(10))
         #expect(node.quarantineEnd(at: at(69)) != nil && node.quarantineEnd(at: at(72)) == nil)
+    }
+
+    @Test(arguments: [1, 100])
+    func `a clock step counts for longer if the other client is seen afterwards`(seconds: Int64) {
+        var node = NodeQuarantine(quarantine: .seconds(3), longestLock: .seconds(3), drift: DriftBound())
+        node.recordHandshake(with: server("a", uptime: 900, at: 0))
+        _ = node.readClock(.seconds(1_000), askedAt: at(0), answeredAt: at(0))
+        _ = node.readClock(.seconds(1_001 + seconds), askedAt: at(1), answeredAt: at(1))
+        _ = node.lengthenPauses(toCover: Self.longer, of: "billing@h")
+        let isCautious = [60, 61].map { node.quarantineEnd(at: at($0)) != nil || node.forwardSteps.grantDelay(at: at($0)) > .zero }
+        #expect(isCautious == [true, false])
+    }
+
+    @Test func `a new replication ID counts for longer if the other client is seen afterwards`() {
+        var node = NodeQuarantine(quarantine: .seconds(3), longestLock: .seconds(3), drift: DriftBound())
+        for (id, second) in [("x", 0), ("y", 10)] as [(String, Int64)] {
+            var hiding = server("a", uptime: 900, at: second)
+            (hiding.replicationID, hiding.hidesPromotions) = (id, true)
+            node.recordHandshake(with: hiding)
+        }
+        _ = node.lengthenPauses(toCover: Self.longer, of: "billing@h")
+        #expect(node.fault(at: at(69))?.detail.contains(PauseCause.newReplicationID.detail) == true)
+        #expect(node.quarantineEnd(at: at(72)) == nil)
     }
 
     @Test func `a term's pause resumes if another client needs a longer one`() {

@@ -25,7 +25,8 @@ final class RouteWatch {
     }
 
     /// The time between two lookups. Clients of a plain node share no lookups, so on a server with many connections they look less
-    /// often, which keeps them to some 50 lookups per second. A quarter of Q still leaves most of a restarted successor's quarantine.
+    /// often: 50 times per second in all, until the interval reaches a quarter of Q. From there on the total grows with the number of
+    /// clients, because each must look well within a restarted successor's quarantine.
     static func interval(longestLock: Nanoseconds, drift: DriftBound, connections: Int) -> Nanoseconds {
         let usual = FailoverTiming(delay: .zero, longestLock: longestLock, drift: drift).refreshAge
         let paced = min(.milliseconds(20) * Int64(connections), longestLock / 4)

@@ -5,9 +5,26 @@ package struct CensusPacing {
     /// Up to this many connections, a list is so cheap that all clients may ask at once.
     private static let fewConnections: Int64 = 100
 
+    /// For how long a client that is about to acquire its first lock waits for its turn. Of a large crowd that starts together,
+    /// most get none in that time, and they must still run their jobs.
+    package static let patience = Nanoseconds.seconds(1)
+
+    /// The right to ask a crowded server for one list.
+    package struct Turn {
+        /// A `SET … NX` that must not find its key.
+        package let command: [String]
+        /// When to try again after a miss. The other client's turn has usually expired by then.
+        package let retryDelay: Nanoseconds
+        /// How often to try again.
+        package var retries: Int
+    }
+
     private let connections: Int64
 
     package init(connections: Int) { self.connections = Int64(min(max(connections, 0), 1_000_000)) }
+
+    /// Whether the server has so many connections that clients take turns, and read the list over a connection of its own.
+    package var isCrowded: Bool { connections > Self.fewConnections }
 
     /// The time between two routine censuses. If every connection is a client's, they list 1,000 connections per second in all.
     package var routineInterval: Nanoseconds { max(.seconds(4), .milliseconds(connections * connections)) }
@@ -15,13 +32,19 @@ package struct CensusPacing {
     /// For how long a census is recent enough for a client that has not acquired a lock yet.
     package var validity: Nanoseconds { max(.seconds(1), .milliseconds(connections * 10)) }
 
-    /// The command with which clients take turns on a server with many connections; nil if it has few. A turn lasts 100 µs for
+    /// How clients take turns on a server with many connections; nil if it has few. A turn lasts 100 µs for
     /// each connection, and listing one takes a few. So a crowd that starts together leaves the server time for locks, and a client
     /// that starts alone always asks.
     ///
     /// Each lane has its own key, because it must not take the turn of its client's other lanes.
-    package func turn(prefix: String, lane: Int, of lanes: Int) -> [String]? {
-        guard connections > Self.fewConnections else { return nil }
-        return ["SET", "\(prefix)redlock.probe:census\(lane)", "1", "NX", "PX", "\(connections * Int64(lanes) / 10)"]
+    ///
+    /// - Parameter waits: whether a client that misses its turn tries again, for up to `patience`.
+    package func turn(prefix: String, lane: Int, of lanes: Int, waits: Bool = false) -> Turn? {
+        guard isCrowded else { return nil }
+        let milliseconds = connections * Int64(lanes) / 10
+        let delay = min(.milliseconds(max(milliseconds + 1, 50)), Self.patience)
+        return Turn(
+            command: ["SET", "\(prefix)redlock.probe:census\(lane)", "1", "NX", "PX", "\(milliseconds)"], retryDelay: delay,
+            retries: waits ? Int(Self.patience.count / delay.count) : 0)
     }
 }

@@ -8,47 +8,50 @@ package import RedlockCore
 package final class ClientCensus {
     private let link: NodeLink
     private let timeout: Nanoseconds
+    private let isCrowded: Bool
     private var queries: [ServerQuery] = []
     private var timer: Scheduled<Void>?
+    private var retry: Scheduled<Void>?
     private var unansweredCount = 1
     /// Nil until a server has listed its clients.
     private var clients: ClientList?
     /// Whether the node's server has answered that it lists no clients to this user, so that asking again is useless.
     package private(set) var isDenied = false
-    /// Whether the server was not asked, because another client has just asked it.
+    /// Whether the server was not asked, because other clients have had all the turns.
     package private(set) var hasMissedTurn = false
     /// Nil once the census is over.
     private var observers: [(ClientList?) -> Void]? = []
 
-    /// Begins a census, which ends after `timeout` at the latest.
+    /// Begins a census, which ends after `timeout` and its wait for a turn at the latest.
     ///
     /// - Parameters:
     ///   - prefix: the key prefix that the clients would have without voters; nil to ask no other shard.
-    ///   - turn: a `SET … NX` that must not find its key, or else the census ends without a list.
-    package init(over link: NodeLink, prefix: String?, timeout: Nanoseconds, turn: [String]? = nil) {
+    ///   - isCrowded: whether to ask over another connection. A list above `ReplyTape.byteLimit` ends the connection that receives it.
+    ///   - turn: the turn without which the census ends without a list.
+    package init(over link: NodeLink, prefix: String?, timeout: Nanoseconds, isCrowded: Bool, turn: CensusPacing.Turn? = nil) {
         self.link = link
         self.timeout = timeout
+        self.isCrowded = isCrowded
         let bound = NIOLoopBound(self, eventLoop: link.eventLoop)
-        timer = link.eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) { bound.value.end() }
-        guard let turn else {
+        let limit = timeout + (turn.map { $0.retryDelay * Int64($0.retries) } ?? .zero)
+        timer = link.eventLoop.scheduleTask(in: .nanoseconds(limit.count)) { bound.value.end() }
+        if let turn {
+            take(turn, prefix: prefix)
+        } else if isCrowded {
+            // The server must have the link's latest name before it lists its clients over another connection (C26).
+            if !link.send(["TIME"], then: { _ in self.ask(prefix: prefix) }) { end() }
+        } else {
             ask(prefix: prefix)
-            return
         }
-        let isSent = link.send(turn) { reply in
-            // A server that rejects this write grants no lock either, unless only the key is forbidden.
-            if case .error(let text) = reply, NodeFault.stopsAllWrites(text) { return self.end() }
-            guard reply == .null else { return self.ask(prefix: prefix) }
-            self.hasMissedTurn = true
-            self.end()
-        }
-        if !isSent { end() }
     }
 
     /// Takes a census from any thread.
-    package static func clients(over link: NodeLink, prefix: String, timeout: Nanoseconds) async -> Set<ConnectedClient>? {
+    package static func clients(over link: NodeLink, prefix: String, timeout: Nanoseconds) async -> ClientList? {
         await withCheckedContinuation { continuation in
             link.eventLoop.execute {
-                ClientCensus(over: link, prefix: prefix, timeout: timeout).whenOver { continuation.resume(returning: $0?.clients) }
+                let pacing = CensusPacing(connections: link.connection?.server?.connectedClients ?? 0)
+                ClientCensus(over: link, prefix: prefix, timeout: timeout, isCrowded: pacing.isCrowded)
+                    .whenOver { continuation.resume(returning: $0) }
             }
         }
     }
@@ -62,25 +65,60 @@ package final class ClientCensus {
     /// Ends the census with the answers so far.
     package func end() {
         timer.take()?.cancel()
+        retry.take()?.cancel()
         for query in queries { query.cancel() }
         queries = []
         for observer in observers.take() ?? [] { observer(clients) }
     }
 
-    private func ask(prefix: String?) {
-        guard observers != nil else { return }
-        if link.endpoint.isCluster, let prefix {
-            link.send(WitnessReport.clusterViewCommand) { self.askOtherShards(in: ClusterView($0.text ?? ""), prefix: prefix) }
-        }
-        let isSent = link.send(["CLIENT", "LIST"]) { reply in
-            switch reply {
-            case .bulk: break
-            case .error(let text): self.isDenied = !NodeFault.stopsAllWrites(text)
-            default: self.isDenied = true
+    private func take(_ turn: CensusPacing.Turn, prefix: String?) {
+        let isSent = link.send(turn.command) { reply in
+            // A server that rejects the write, as a full one does, may still have clients that hold locks.
+            guard reply == .null else { return self.ask(prefix: prefix) }
+            guard self.observers != nil else { return }
+            guard turn.retries > 0 else {
+                self.hasMissedTurn = true
+                return self.end()
             }
-            self.record(reply)
+            var next = turn
+            next.retries -= 1
+            let bound = NIOLoopBound((census: self, turn: next), eventLoop: self.link.eventLoop)
+            self.retry = self.link.eventLoop.scheduleTask(in: .nanoseconds(turn.retryDelay.count)) {
+                bound.value.census.take(bound.value.turn, prefix: prefix)
+            }
         }
         if !isSent { end() }
+    }
+
+    private func ask(prefix: String?) {
+        guard observers != nil else { return }
+        var isViewDue = false
+        if link.endpoint.isCluster, let prefix {
+            isViewDue = link.send(WitnessReport.clusterViewCommand) {
+                self.askOtherShards(in: ClusterView($0.text ?? ""), prefix: prefix)
+                self.record(nil)
+            }
+        }
+        if isViewDue { unansweredCount += 1 }
+        if isCrowded {
+            query(link.connection?.location?.address ?? link.endpoint.address) { self.recordOwnServer($0) }
+        } else if !link.send(["CLIENT", "LIST"], then: { self.recordOwnServer($0) }) {
+            end()
+        }
+    }
+
+    private func query(_ address: NodeEndpoint.Address, then completion: @escaping (RESPValue?) -> Void) {
+        let server = link.access.forQuery(at: address, asWitness: false)
+        queries.append(ServerQuery(server, commands: [["CLIENT", "LIST"]], timeout: timeout) { completion(try? $0.get().replies[0]) })
+    }
+
+    private func recordOwnServer(_ reply: RESPValue?) {
+        switch reply {
+        case .bulk?, nil: break
+        case .error(let text)?: isDenied = !NodeFault.stopsAllWrites(text)
+        default: isDenied = true
+        }
+        record(reply)
     }
 
     private func askOtherShards(in view: ClusterView, prefix: String) {
@@ -89,9 +127,7 @@ package final class ClientCensus {
         for member in view.members where !member.isMyself && !member.hasFailed && slots.contains(where: member.owns) {
             guard let address = view.address(of: member, like: ownAddress) else { continue }
             unansweredCount += 1
-            let server = link.access.forQuery(at: address, asWitness: false)
-            let query = ServerQuery(server, commands: [["CLIENT", "LIST"]], timeout: timeout) { self.record(try? $0.get().replies[0]) }
-            queries.append(query)
+            query(address) { self.record($0) }
         }
     }
 

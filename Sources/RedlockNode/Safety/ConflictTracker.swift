@@ -27,6 +27,8 @@ package struct ConflictTracker {
         package let node: NodeID
         /// When every lock has expired that the client had when it was seen.
         let mattersUntil: Instant
+        /// Whether our connection to the node has been replaced since.
+        var isInterrupted = false
     }
 
     private let own: SharedSettings
@@ -49,12 +51,16 @@ package struct ConflictTracker {
     /// Records the clients that a node has listed.
     package mutating func record(_ list: ClientList, of node: NodeID, at now: Instant) {
         guard !hasAcquired else { return }
-        sightings[node] = nil
+        if sightings[node]?.isInterrupted == true { recordNoList(of: node, at: now) } else { sightings[node] = nil }
         guard let client = list.peers(of: own).first(where: { $0.settings.hasIncompatibleNodeCount(with: own) }) else { return }
         conflict = Sighting(client: client, node: node, mattersUntil: now + (client.settings.pauseBasis?.pause ?? .zero))
         sightings[node] = conflict
         standing = .withdrawn
     }
+
+    /// Records a new connection to a node. Whatever ended the previous one may have disconnected the other client too, which keeps
+    /// its locks meanwhile. So a list without that client proves nothing, until the client has been seen again.
+    package mutating func recordConnection(to node: NodeID) { sightings[node]?.isInterrupted = true }
 
     /// Records that a node cannot list its clients. A client that was seen there may still be connected, but must not block this
     /// one for ever.

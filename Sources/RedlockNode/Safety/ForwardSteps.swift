@@ -25,6 +25,12 @@ struct ForwardSteps: Sendable {
         steps = []
     }
 
+    /// Allows for leases that last longer by `extra` than was known when the steps were recorded (C25).
+    mutating func lengthen(by extra: Nanoseconds) {
+        steps = steps.map { ($0.size, $0.mattersUntil + extra) }
+        if quarantineEnd > .distantPast { quarantineEnd = quarantineEnd + extra }
+    }
+
     /// How long a grant that arrives at `now` must wait before it counts: the sum of the recent steps.
     func grantDelay(at now: Instant) -> Nanoseconds {
         steps.reduce(.zero) { sum, step in now < step.mattersUntil ? sum + step.size : sum }

@@ -48,6 +48,8 @@ struct NodeQuarantine {
     /// The end of the quarantine after this client saw the replication id of a server change that hides its promotions.
     /// Most such changes are harmless, so the quarantine is not the endless one of a known former replica.
     private var possiblePromotionQuarantineEnd = Instant.distantPast
+    /// When that quarantine began, so that `longerPause` can lengthen it afterwards.
+    private var possiblePromotionAt: Instant?
     /// When this client last found another server process at this address.
     private var restartObservedAt = Instant.distantPast
     /// Whether the client has left a server because its URL routes to another one, and has not connected again yet.
@@ -116,6 +118,7 @@ struct NodeQuarantine {
         if isRerouting || (isSameProcess && !isSameData && server.hidesPromotions) {
             // Persistence does not save a replica's keys, so this holds even if the restart quarantine is off.
             possiblePromotionQuarantineEnd = server.readAt + longestLock + drift.drift(over: longestLock * 2)
+            possiblePromotionAt = server.readAt
         }
         if isRerouting { reroutingQuarantineEnd = possiblePromotionQuarantineEnd }
         isRerouting = false
@@ -142,6 +145,7 @@ struct NodeQuarantine {
         let longer = current.covering(basis)
         guard longer != current else { return false }
         longerPause = (longer, client)
+        forwardSteps.lengthen(by: longer.longestLock - longestLock)
         longestLock = longer.longestLock
         updateRestartQuarantineEnd()
         return duration != nil
@@ -213,9 +217,16 @@ struct NodeQuarantine {
         restartQuarantineEnd = server.isAdmitted ? server.readAt : max(observedRestartQuarantineEnd, endByUptime)
         // An admission marker that names only the process outlives a promotion.
         restartQuarantineEnd = max(restartQuarantineEnd, possiblePromotionQuarantineEnd)
-        longerQuarantineEnd = .distantPast
+        longerQuarantineEnd = longerPromotionQuarantineEnd
         guard let basis = longerPause?.basis, duration != nil, !server.isAdmitted else { return }
-        longerQuarantineEnd = max(endOfQuarantine(byAgeOf: server, for: basis), endOfQuarantine(startingAt: restartObservedAt, for: basis))
+        let endByRestart = endOfQuarantine(startingAt: restartObservedAt, for: basis)
+        longerQuarantineEnd = max(longerQuarantineEnd, endOfQuarantine(byAgeOf: server, for: basis), endByRestart)
+    }
+
+    /// When the quarantine after a possible promotion ends by `longerPause`.
+    private var longerPromotionQuarantineEnd: Instant {
+        guard let start = possiblePromotionAt, let basis = longerPause?.basis else { return .distantPast }
+        return start + basis.longestLock + basis.drift.drift(over: basis.longestLock * 2)
     }
 
     /// When the server is old enough to vote. An impossible uptime is as useless on each new connection as on the first,
@@ -373,7 +384,9 @@ struct NodeQuarantine {
         guard now < max(restartQuarantineEnd, longerQuarantineEnd) else { return .clockStep }
         if now < reroutingQuarantineEnd { return .rerouting }
         if termWindow != nil { return isFirstTerm ? .firstTerm : .laterTerm }
-        if now < possiblePromotionQuarantineEnd { return .newReplicationID }
+        if now < max(possiblePromotionQuarantineEnd, longerPromotionQuarantineEnd) {
+            return reroutingQuarantineEnd == possiblePromotionQuarantineEnd ? .rerouting : .newReplicationID
+        }
         if server?.impossibleUptime != nil { return .unknownUptime }
         return hasRestarted ? .restart : .start
     }

@@ -48,4 +48,12 @@ extension SharedSettings {
         if failovers == own.failovers { basis.failoverDelay = nil }
         return ownBasis.covering(basis) == ownBasis ? nil : basis
     }
+
+    /// The pause of a client with these settings once it has seen `peer`; nil if that is no longer than its own. Covering a peer with
+    /// a small maxTTL and a large drift may add only to the allowance for the client's own clock.
+    package func pause(lengthenedBy peer: SharedSettings) -> Nanoseconds? {
+        guard let own = pauseBasis, let basis = peer.pauseBasis(exceeding: self) else { return nil }
+        let pause = own.covering(basis).pause
+        return pause > own.pause ? pause : nil
+    }
 }

@@ -5,10 +5,15 @@ package struct ClientList: Sendable {
     /// A running client sends a heartbeat every 2 s, and the server rounds the idle time to whole seconds.
     private static let longestUsualIdleTime = Nanoseconds.seconds(3)
 
+    /// What a client appends to its name instead of its settings while it acquires no locks (C26).
+    package static let refusalSuffix = ";refused"
+
     package private(set) var clients: Set<ConnectedClient> = []
     /// The clients that may be locking in the node's database. A connection that has been idle for longer than its client's pause
     /// has no lock left, and may belong to a machine that is long gone. A subscription never asks for a lock.
     package private(set) var active: Set<ConnectedClient> = []
+    /// The clients that acquire no locks because of a conflict, as `name@host`. Their settings and key prefix are unknown.
+    package private(set) var refusing: Set<String> = []
     /// How many connections of any program the server has, which is what the next list costs.
     package private(set) var connectionCount = 0
 
@@ -33,6 +38,10 @@ package struct ClientList: Sendable {
             found[client] = entry
         }
         for (key, entry) in found {
+            if key[0].reversed().starts(with: Self.refusalSuffix.utf8.reversed()) {
+                let parts = [key[0].dropLast(Self.refusalSuffix.utf8.count), key[1]]
+                refusing.insert(parts.map { NodeFault.safe(String(decoding: $0, as: UTF8.self)) }.joined(separator: "@"))
+            }
             guard let client = ConnectedClient(name: key[0], host: key[1], database: entry.database) else { continue }
             clients.insert(client)
             guard let idleSeconds = entry.idleSeconds, client.settings.databases.contains(database) else { continue }
@@ -45,6 +54,7 @@ package struct ClientList: Sendable {
     mutating func formUnion(_ other: ClientList) {
         clients.formUnion(other.clients)
         active.formUnion(other.active)
+        refusing.formUnion(other.refusing)
         connectionCount = max(connectionCount, other.connectionCount)
     }
 

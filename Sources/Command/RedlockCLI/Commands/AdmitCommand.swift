@@ -79,7 +79,7 @@ struct AdmitCommand: AsyncParsableCommand {
         if faults.isEmpty { faults = admission.chosen.compactMap { Self.fault(of: status.nodes[$0]) } }
         faults.forEach(StandardError.log)
         try StandardOutput.write(status, json: json)
-        guard faults.isEmpty, status.isAvailable else { throw ExitCode(ExitStatus.unavailable) }
+        guard faults.isEmpty, status.hasQuorum else { throw ExitCode(ExitStatus.unavailable) }
     }
 
     /// The error message for a node that still cannot vote after `redlock admit` has run, or nil if the node votes.

@@ -62,7 +62,8 @@ struct StatusCommand: AsyncParsableCommand {
             EXIT STATUS
               0   a quorum of nodes can vote
               64  usage error
-              69  too few nodes can vote, so no lock can be acquired
+              69  no lock can be acquired, because too few nodes can vote or a running
+                  client has a conflicting list of nodes
               74  the output could not be written
             """)
 
@@ -108,13 +109,15 @@ struct StatusCommand: AsyncParsableCommand {
 struct StatusReport: Report {
     enum Verdict: String, Encodable { case available, unavailable }
 
-    let verdict: Verdict
+    private(set) var verdict: Verdict
     let quorum: Int
     let counts: Counts
     private(set) var nodes: [NodeRow]
     private(set) var oddClients: [ClientSettingsComparison.Outliers]?
     /// See `ClientSettingsComparison.consequences`.
     private var clientWarnings: [String] = []
+    /// See `ClientSettingsComparison.conflictingClient`.
+    private var conflictingClient: ConnectedClient?
     /// The indices of the nodes that do not vote only because this user lacks a permission.
     private let denying: [Int]
 
@@ -131,7 +134,7 @@ struct StatusReport: Report {
         /// Why the node cannot vote: acquiring a test lock on it failed, or it answers too slowly. Nil if the node
         /// passed or was not tested.
         var fault: NodeFault?
-        var clients: Set<ConnectedClient> = []
+        var clients: ClientList?
         var warnings: [NodeWarning] = []
         /// Whether this user can lock, but can't record a loss of keys. Its clients then start no pause.
         var ignoresUnrecordedLoss = false
@@ -184,14 +187,12 @@ struct StatusReport: Report {
                 let marker = IntactMarkerProbe(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
                 health.ignoresUnrecordedLoss = try await marker.isDenied(on: node)
             }
-            health.clients = await node.connectedClients(of: deployment) ?? []
+            health.clients = await node.connectedClients(of: deployment)
             health.warnings = deployment.warnings(about: votingStatus.identity).filter { !node.link.endpoint.accepts($0) }
             return health
         }
         self.init(deployment.nodes, responses, inOneCluster: deployment.endpoints.isOneCluster)
-        let comparison = ClientSettingsComparison(responses.map { (try? $0.answer.get())?.clients ?? [] }, in: deployment)
-        oddClients = comparison.outliers.isEmpty ? nil : comparison.outliers
-        clientWarnings = comparison.consequences.map { "warning: \($0)" }
+        add(ClientSettingsComparison(responses.map { (try? $0.answer.get())?.clients }, in: deployment))
         // Voters share their witnesses, so the first speaks for all.
         for (index, survey) in await surveys.enumerated() where index == 0 || !deployment.hasVoters {
             guard let noun = deployment.endpoints[index].failover?.witnessNoun, let shortage = survey.shortage(of: noun) else { continue }
@@ -200,7 +201,17 @@ struct StatusReport: Report {
         }
     }
 
+    private mutating func add(_ comparison: ClientSettingsComparison) {
+        oddClients = comparison.outliers.isEmpty ? nil : comparison.outliers
+        clientWarnings = (comparison.consequences + [comparison.refusals].compactMap(\.self)).map { "warning: \($0)" }
+        conflictingClient = comparison.conflictingClient
+        if conflictingClient != nil { verdict = .unavailable }
+    }
+
     var isAvailable: Bool { verdict == .available }
+
+    /// Whether enough nodes vote, whatever other clients are connected.
+    var hasQuorum: Bool { counts.voting >= quorum }
 
     /// The nodes whose vote is unknown. A user for which no node votes may be read-only, and says nothing about the clients.
     private var untested: [Int] { counts.voting == 0 ? denying : [] }
@@ -233,6 +244,9 @@ struct StatusReport: Report {
     }
 
     var summary: String {
+        if hasQuorum, let conflictingClient {
+            return "\(votes): a new client with these nodes can take no lock while \(conflictingClient) is running"
+        }
         guard !isAvailable, counts.voting + denying.count >= quorum else {
             return "\(votes): \(isAvailable ? "locks can be taken" : "no lock can be taken")"
         }

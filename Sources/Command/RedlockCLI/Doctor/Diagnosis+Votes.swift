@@ -155,10 +155,17 @@ extension Diagnosis {
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
         guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)", isKnown: false) }
-        let comparison = ClientSettingsComparison(facts.map { $0.clients ?? [] }, in: deployment)
+        let comparison = ClientSettingsComparison(facts.map(\.clients), in: deployment)
         let why = ([Finding.Check.clients.why] + comparison.consequences.map { "\($0.prefix(1).uppercased())\($0.dropFirst())." })
             .joined(separator: " ")
         var problems = comparison.outliers.map { Self.finding(about: $0, why: why) }
+        if let refusals = comparison.refusals {
+            problems.append(
+                Finding(
+                    .clients, .warning, refusals,
+                    "find the other client in their log, and correct the nodes or ?voters= of the one that is wrong, "
+                        + SharedSettings.inAllClients))
+        }
         problems += comparison.namesWithSeveralPrefixes.map { name in
             Finding(
                 .clients, .warning, "clients named \(name) use several prefixes, so they do not exclude each other",
@@ -215,7 +222,7 @@ extension Diagnosis {
         guard let majority = comparison.majority[own.prefix] else {
             // Running without a prefix is taken as deliberate if there are several services with different prefixes.
             let isDeliberate = deployment.prefix.isEmpty && comparison.majority.count > 1
-            let isUsedElsewhere = facts.contains { $0.clients?.contains { $0.settings.prefix == own.prefix } == true }
+            let isUsedElsewhere = facts.contains { $0.clients?.clients.contains { $0.settings.prefix == own.prefix } == true }
             return comparison.hosts == 0 || isDeliberate || isUsedElsewhere
                 ? [] : ["none of them uses its prefix \"\(Escaping.visible(prefix))\""]
         }
@@ -223,7 +230,7 @@ extension Diagnosis {
         let conflicts = found.filter { $0.kind == .conflict }
         // A different node list may only use other host names. It is reported if some node has no client with our
         // prefix.
-        let unused = facts.filter { node in node.clients.map { !$0.contains { $0.settings.prefix == own.prefix } } ?? false
+        let unused = facts.filter { node in node.clients.map { !$0.clients.contains { $0.settings.prefix == own.prefix } } ?? false
         }
         let others =
             found == conflicts || unused.isEmpty

@@ -37,7 +37,7 @@ struct NodeFacts: Sendable {
     var writeFault: NodeFault?
     /// When the server's TLS certificate expires, in seconds since 1970.
     var certificateEnd: Int64?
-    var clients: Set<ConnectedClient>?
+    var clients: ClientList?
     var leftovers: Leftovers?
     /// The name of a key that outlives any lock, which shows that the server also stores other data.
     var foreignKey: String?

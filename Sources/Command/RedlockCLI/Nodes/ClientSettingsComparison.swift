@@ -13,11 +13,7 @@ struct ClientSettingsComparison: Sendable {
 
         enum CodingKeys: CodingKey { case clients, differences }
 
-        var description: String {
-            let named =
-                clients.prefix(3).joined(separator: ", ") + (clients.count > 3 ? " and \(clients.count - 3) more" : "")
-            return "\(named): \(differences.joined(separator: ", "))"
-        }
+        var description: String { "\(ClientSettingsComparison.abridged(clients)): \(differences.joined(separator: ", "))" }
     }
 
     /// The number of machines with connected clients.
@@ -29,20 +25,31 @@ struct ClientSettingsComparison: Sendable {
     let majority: [String: SharedSettings]
     /// What clients with the command's settings do about the others: a sentence for a refusal, and one for a longer pause.
     let consequences: [String]
+    /// The client beside which a new client with the command's settings acquires no locks (C26).
+    let conflictingClient: ConnectedClient?
+    /// A sentence that names the clients which acquire no locks now; nil if there are none.
+    let refusals: String?
     /// The hashes of the node lists that are known to mean the command's own servers.
     private let aliases: Set<String>
     private let inOneCluster: Bool
 
     /// Groups the clients by key prefix, and finds those whose settings differ from the majority of their group.
     ///
-    /// - Parameter lists: the connected clients of each node; empty for a node that has not listed them.
-    init(_ lists: [Set<ConnectedClient>], in deployment: Deployment) {
+    /// - Parameter answers: the connected clients of each node; nil for a node that has not listed them.
+    init(_ answers: [ClientList?], in deployment: Deployment) {
         let own = deployment.sharedSettings
+        let lists = answers.map { $0?.clients ?? [] }
         let clients = Set(lists.joined())
         hosts = Set(clients.map(\.host)).count
         inOneCluster = deployment.endpoints.isOneCluster
         aliases = deployment.endpoints.canRecognizeAliases ? Self.nodeLists(onEachOf: lists).union([own.nodes]) : []
-        consequences = Self.consequences(of: clients, for: own)
+        let peers = answers.flatMap { $0?.peers(of: own) ?? [] }.sorted { $0.description < $1.description }
+        conflictingClient = peers.first { $0.settings.hasIncompatibleNodeCount(with: own) }
+        consequences = Self.consequences(of: peers, conflicting: conflictingClient, for: own)
+        let refusing = Set(answers.flatMap { $0?.refusing ?? [] }).sorted()
+        let verb = refusing.count == 1 ? "acquires" : "acquire"
+        refusals =
+            refusing.isEmpty ? nil : "\(Self.abridged(refusing)) \(verb) no locks, because another client has a conflicting list of nodes"
         // Unrelated invocations of this command share a client name, so they may use different prefixes.
         let services = clients.filter { !["redlock-run", "redlock-bench"].contains($0.name) }
         let byName = Dictionary(grouping: services, by: \.name)
@@ -69,20 +76,22 @@ struct ClientSettingsComparison: Sendable {
         return settings.differences(from: others, inOneCluster: inOneCluster, onSameServers: onSameServers)
     }
 
-    private static func consequences(of clients: Set<ConnectedClient>, for own: SharedSettings) -> [String] {
-        let peers = clients.filter { $0.settings.prefix == own.prefix && !$0.settings.isInOtherDatabase(than: own) }
-            .sorted { $0.description < $1.description }
+    private static func abridged(_ clients: [String]) -> String {
+        clients.prefix(3).joined(separator: ", ") + (clients.count > 3 ? " and \(clients.count - 3) more" : "")
+    }
+
+    private static func consequences(of peers: [ConnectedClient], conflicting: ConnectedClient?, for own: SharedSettings) -> [String] {
         var sentences: [String] = []
-        if let peer = peers.first(where: { $0.settings.hasIncompatibleNodeCount(with: own) }) {
+        if let peer = conflicting {
             let count = peer.settings.nodeCount
             sentences.append(
                 "while \(peer) is running with \(count) \(count == 1 ? "node" : "nodes"), a new client with \(own.nodeCount) acquires no "
                     + "locks; correct the nodes or ?voters= of the one that is wrong, \(SharedSettings.inAllClients)")
         }
-        let pauses = peers.compactMap { peer in peer.settings.pauseBasis(exceeding: own).map { (peer: peer, length: $0.pause) } }
+        let pauses = peers.compactMap { peer in own.pause(lengthenedBy: peer.settings).map { (peer: peer, length: $0) } }
         if own.quarantines, let longest = pauses.max(by: { $0.length < $1.length }) {
             sentences.append(
-                "clients that have seen \(longest.peer) keep its pauses of about \(longest.length.wholeMilliseconds / 1_000) s, "
+                "clients that have seen \(longest.peer) keep pauses of about \(longest.length.wholeMilliseconds / 1_000) s, "
                     + "which are longer than those of this command; make maxTTL, driftFactor and failover equal, "
                     + SharedSettings.inAllClients)
         }

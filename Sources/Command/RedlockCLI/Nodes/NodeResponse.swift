@@ -75,7 +75,7 @@ struct ConnectedNode: Sendable {
 
     /// The clients of this library that are connected to the node. Nil if CLIENT LIST fails, for example because the
     /// ACL denies it.
-    func connectedClients(of deployment: Deployment) async -> Set<ConnectedClient>? {
+    func connectedClients(of deployment: Deployment) async -> ClientList? {
         let prefix = deployment.configuration.comparablePrefix(on: deployment.endpoints)
         return await ClientCensus.clients(over: link, prefix: prefix, timeout: timeout)
     }

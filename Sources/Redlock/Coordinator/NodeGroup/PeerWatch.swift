@@ -35,6 +35,8 @@ final class PeerWatch {
         var clients: Set<ConnectedClient>?
         var pacing = CensusPacing(connections: 0)
         var isDenied = false
+        /// Whether the latest census has missed its turn, and was more than a routine repetition.
+        var isOverdue = false
     }
 
     /// The coordinator owns this state, but timers and replies may outlive it.
@@ -100,23 +102,26 @@ final class PeerWatch {
         let isNewServer = records[index].runID != server.runID
         if isNewServer { records[index] = Record(runID: server.runID) }
         records[index].pacing = CensusPacing(connections: server.connectedClients)
+        tracker.recordConnection(to: node.id)
         guard isNewServer || !tracker.hasAcquired else { return }
-        ask(node, isRoutine: false, isAwaited: server.connectedClients > 1, at: now)
+        // A client that is alone on its shard may still have peers on the other shards.
+        ask(node, isRoutine: false, isAwaited: server.connectedClients > 1 || node.endpoint.isCluster, at: now)
     }
 
     /// Repeats each outdated census before a call's first attempt, until the client has acquired a lock.
     func callWillAttempt(at now: Instant) {
         guard !tracker.hasAcquired, !isRefusing else { return }
         for (node, record) in zip(nodes, records) where record.census == nil && now >= record.askedAt + record.pacing.validity {
-            ask(node, isRoutine: false, isAwaited: record.clients != nil, at: now)
+            ask(node, isRoutine: false, isAwaited: record.clients != nil || record.isOverdue, at: now)
         }
     }
 
-    /// Repeats each census from time to time, to find the clients that connect later.
+    /// Repeats each census from time to time, to find the clients that connect later, and makes up for missed turns.
     func heartbeat(at now: Instant) {
         guard !isRefusing else { return }
-        for (node, record) in zip(nodes, records) where record.census == nil && now >= record.askedAt + record.pacing.routineInterval {
-            ask(node, isRoutine: true, isAwaited: false, at: now)
+        for (node, record) in zip(nodes, records) where record.census == nil {
+            guard record.isOverdue || now >= record.askedAt + record.pacing.routineInterval else { continue }
+            ask(node, isRoutine: !record.isOverdue, isAwaited: false, at: now)
         }
     }
 
@@ -127,7 +132,7 @@ final class PeerWatch {
         update { $0.recordAcquisition() }
     }
 
-    /// Lets attempts begin although a census is under way. Each node still lists its clients before it votes.
+    /// Lets attempts begin although a census is under way. A node with few connections still lists its clients before it votes.
     func stopHoldingAttempts() {
         for index in records.indices { records[index].holdsUntil = nil }
         holdsAttemptsUntil = nil
@@ -141,28 +146,31 @@ final class PeerWatch {
         let settings = configuration.settings
         // The voters of a Cluster would all ask the same shards. Clients on those have other keys, and so need no longer pause.
         let asksOtherShards = !isRoutine && (node.endpoint.voter == nil || index == 0)
+        let holdsAttempts = isAwaited && !tracker.hasAcquired
+        let pacing = records[index].pacing
+        let turn = pacing.turn(prefix: settings.keyPrefix, lane: lane.index, of: settings.lanes, waits: holdsAttempts)
         // A returning client has just had its turn.
-        let turn = records[index].pacing.turn(prefix: settings.keyPrefix, lane: lane.index, of: settings.lanes)
         let census = ClientCensus(
             over: node.link, prefix: asksOtherShards ? settings.comparablePrefix(on: configuration.endpoints) : nil,
-            timeout: configuration.client.connectTimeout, turn: tracker.standing == .returning ? nil : turn)
+            timeout: configuration.client.connectTimeout, isCrowded: pacing.isCrowded, turn: tracker.standing == .returning ? nil : turn)
         // The census of an earlier connection will get no answer.
         let previous = records[index].census
         records[index].census = census
         previous?.end()
         records[index].askedAt = now
-        if isAwaited, !tracker.hasAcquired {
+        if holdsAttempts {
             // That is as long as an attempt waits for any slow node (Protocol.md#silent-nodes).
-            records[index].holdsUntil = now + configuration.attemptTimeout / 2
-            holdsAttemptsUntil = records[index].holdsUntil
+            records[index].holdsUntil = now + configuration.attemptTimeout / 2 + (turn == nil ? .zero : CensusPacing.patience)
+            holdsAttemptsUntil = records.compactMap(\.holdsUntil).max()
         }
         census.whenOver { [weak self, weak census] list in
             guard let self, let census, self.records[index].census === census else { return }
-            self.finish(census, of: node, with: list, isRoutine: isRoutine)
+            self.records[index].isOverdue = census.hasMissedTurn && !isRoutine
+            self.finish(census, of: node, with: list)
         }
     }
 
-    private func finish(_ census: ClientCensus, of node: NodeClient, with list: ClientList?, isRoutine: Bool) {
+    private func finish(_ census: ClientCensus, of node: NodeClient, with list: ClientList?) {
         let index = node.id.index
         let now = environment.now()
         let wasHolding = holdsAttemptsUntil != nil
@@ -191,7 +199,7 @@ final class PeerWatch {
             guard let basis = peer.settings.pauseBasis(exceeding: configuration.sharedSettings) else { continue }
             let lengthened = nodes.filter { $0.lengthenPauses(toCover: basis, of: peer) }
             guard !lengthened.isEmpty else { continue }
-            log.reportLongerPause(basis.pause, of: peer)
+            if let pause = configuration.sharedSettings.pause(lengthenedBy: peer.settings) { log.reportLongerPause(pause, of: peer) }
             tick()
         }
     }
@@ -200,7 +208,8 @@ final class PeerWatch {
 
     /// The name of the connections. Without the settings, no other client counts this one.
     private var connectionName: String {
-        tracker.standing == .withdrawn ? "\(configuration.settings.connection.clientName);refused" : configuration.client.clientName
+        tracker.standing == .withdrawn
+            ? configuration.settings.connection.clientName + ClientList.refusalSuffix : configuration.client.clientName
     }
 
     /// Changes the tracker, and does what its new standing requires.
