@@ -35,7 +35,9 @@ ASSUMPTIONS = [
         'All clients follow the rules, on the same keys and with the same Q.',
         ['redlock.py', 'node.py'],
         [Stated('A3', 'the shared settings'), Stated('A3', 'quarantine on'),
-         Stated('A3', 'another library'), Stated('A3', 'the bold steps')]),
+         Stated('A3', 'another library'), Stated('A3', 'the bold steps'),
+         # C25 enforces the longest Q, but only of the clients that a census finds.
+         Enforced('PauseBasis'), Tested('DifferentSettingsTests', 'keeps the longer quarantine')]),
     Assumption(
         'No lease is longer than Q.',
         ['a client asks', 'an extension begins', 'send'],
@@ -63,7 +65,9 @@ ASSUMPTIONS = [
         'Any two quorums have a common node, and nodes share no server.',
         ['redlock.py', 'quorum.py'],
         [Enforced('Quorum'), Tested('PreflightTests', 'one server under several names'), Stated('A1', 'independent'),
-         Stated('A3', 'the shared settings')]),
+         Stated('A3', 'the shared settings'),
+         # C26 refuses a conflicting number of nodes, but only if a census finds it before the client's first lock.
+         Enforced('ConflictTracker'), Tested('DifferentSettingsTests', 'with a conflicting node list')]),
     Assumption(
         'A list changes by one node at a time, once the leases and tokens of older lists are past.',
         ['an operator adds or removes a node', 'quorum.py'],
@@ -118,7 +122,9 @@ ASSUMPTIONS = [
         'A plain node has one server process at a time, which is never a replica.',
         ['A1', 'a node restarts'],
         [Stated('A1', 'no replica is promoted'), Stated('A1', 'no proxy or hostname switches'),
-         Stated('A3', 'as the runbook says')]),
+         Stated('A3', 'as the runbook says'),
+         # C27 leaves a server to which the URL no longer routes, but only after a lookup has shown that.
+         Enforced('RouteWatch'), Tested('ReroutingTests', 'leaves a server with replicas')]),
     Assumption(
         'An admitted node, or first term, has forgotten no vote and no fencing token.',
         ['an operator admits a new node', 'lookup', 'plain_node_starts'],
