@@ -17,7 +17,7 @@ struct DiagnosisTests {
         var facts = NodeFacts(name: "redis://10.0.0.\(number):6379")
         let info = ServerInfo(
             "run_id:run\(number)\nuptime_in_seconds:86400\nredis_version:7.2.4\nredis_mode:standalone\nrole:master\nmaxmemory_policy:noeviction\n"
-                + "maxmemory:0\naof_enabled:0\nconnected_slaves:0\nmaster_replid:1f\nsecond_repl_offset:-1\n"
+                + "maxmemory:0\nevicted_keys:0\naof_enabled:0\nconnected_slaves:0\nmaster_replid:1f\nsecond_repl_offset:-1\n"
         )
         facts.server = try? ServerIdentity(info, readAt: Instant(nanoseconds: 0))
         facts.memory = (1 << 20, 0)
@@ -180,7 +180,13 @@ struct DiagnosisTests {
                 }),
             Mistake(check: .version, level: .error, nodes: [1], says: "Redis 6.2", change: server(1) { $0.version = "4.0.14" }),
             Mistake(check: .version, level: .error, nodes: [1], says: "Redis 6.2", change: server(1) { $0.version = "6.0.16" }),
-            Mistake(check: .memory, level: .error, nodes: [0], says: "`CONFIG SET maxmemory-policy", change: memory("allkeys-lru", 1, 100)),
+            Mistake(check: .memory, level: .warning, nodes: [0], says: "`CONFIG SET maxmemory-p", change: memory("allkeys-lru", 1, 100)),
+            Mistake(
+                check: .memory, level: .error, nodes: [0], says: "`CONFIG SET maxmemory-policy",
+                change: {
+                    memory("allkeys-lru", 1, 100)(&$0)
+                    $0[0].server?.evictedKeys = nil
+                }),
             Mistake(check: .memory, level: .warning, nodes: [0], says: "once maxmemory is set", change: memory("volatile-ttl", 1, 0)),
             Mistake(check: .memory, level: .warning, nodes: [0], says: "94%", change: memory("noeviction", 95, 100)),
             Mistake(check: .memory, level: .error, nodes: [0], says: "all of", change: memory("noeviction", 101, 100)),

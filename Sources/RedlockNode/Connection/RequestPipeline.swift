@@ -24,6 +24,14 @@ struct RequestPipeline {
         /// One of the commands of the `Handshake`.
         case handshake
 
+        /// Whether this is a check whose reply may end a verification.
+        var isClockOrRoleCheck: Bool {
+            switch self {
+            case .clockCheck, .roleCheck: true
+            case .markerCheck, .countCheck, .lock, .plain, .query, .handshake: false
+            }
+        }
+
         var isCheck: Bool {
             switch self {
             case .clockCheck, .roleCheck, .markerCheck, .countCheck: true
@@ -43,7 +51,9 @@ struct RequestPipeline {
 
     private(set) var requests = Deque<Request>()
     /// How many of `requests` are checks.
-    private(set) var checkCount = 0
+    private var checkCount = 0
+    /// How many of those check the clock or the role.
+    private(set) var clockAndRoleCheckCount = 0
     /// How many of `requests` are `plain`.
     private(set) var plainCount = 0
     /// The current silence, which has no meaning while the pipeline is empty.
@@ -78,6 +88,7 @@ struct RequestPipeline {
             plainCount += 1
         }
         if request.isCheck { checkCount += 1 }
+        if request.isClockOrRoleCheck { clockAndRoleCheckCount += 1 }
         requests.append(request)
     }
 
@@ -85,6 +96,7 @@ struct RequestPipeline {
     mutating func takeAnswered(at now: Instant) -> Request? {
         guard let request = requests.popFirst() else { return nil }
         if request.isCheck { checkCount -= 1 }
+        if request.isClockOrRoleCheck { clockAndRoleCheckCount -= 1 }
         if case .plain = request { plainCount -= 1 }
         throughput.countReply(at: now)
         return request
@@ -93,6 +105,7 @@ struct RequestPipeline {
     mutating func removeAll() {
         requests.removeAll()
         checkCount = 0
+        clockAndRoleCheckCount = 0
         plainCount = 0
     }
 }

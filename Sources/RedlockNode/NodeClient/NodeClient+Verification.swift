@@ -9,6 +9,20 @@ extension NodeClient {
         return quarantine.confirms(proof, at: environment.now())
     }
 
+    /// Runs `body` once these handovers count as votes, under the conditions of `verify(then:)`.
+    ///
+    /// A handover can overtake the marker check behind its enqueue request. That reply is then under way, so waiting for it takes
+    /// less time than another verification.
+    package func verify(_ handovers: [Handover], then body: @escaping () -> Void) {
+        if let session, handovers.contains(where: { session.awaitsMarkerCheck(of: $0.lease) }) {
+            session.afterNextReplies { [weak self] in self?.verify(handovers, then: body) }
+        } else if handovers.allSatisfy({ confirms($0.proof, for: $0.lease) }) {
+            body()
+        } else {
+            verify(then: body)
+        }
+    }
+
     /// Checks that the server's clock was not stepped, and that the server has neither been a replica nor lost keys.
     ///
     /// - Parameter body: runs once all votes cast before this call are verified. It never runs if the node is down,

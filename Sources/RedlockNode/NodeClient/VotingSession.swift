@@ -50,6 +50,8 @@ final class VotingSession: ConnectionReader {
     var mayProbeWrites = true
     /// Whether the server owes replies to a `RightsCheck`.
     var isCheckingRights = false
+    /// See `afterNextReplies(_:)`.
+    private var replyObservers: [() -> Void] = []
     /// The term that was established on this connection, from then until the connection is put into use.
     private var newTerm: TermTracker?
 
@@ -100,7 +102,7 @@ final class VotingSession: ConnectionReader {
             } else {
                 verifier.checksWereSkipped()
                 // A handover to one of these requests relies on this check.
-                addMarkerCheck(at: now)
+                if run.hasEnqueues { addMarkerCheck(at: now) }
             }
             if run.hasEnqueues { keyChecks.recordEnqueues(among: batch.tickets[run.tickets]) }
         }
@@ -210,10 +212,21 @@ final class VotingSession: ConnectionReader {
         client.eventLoop.assertInEventLoop()
         if client.quarantine.keyLoss.needsExamination { examineServerIfDue(at: now) }
         // A grant whose request had no checks behind it needs a verification of its own.
-        if verifier.isHoldingGrants, connection.pipeline.checkCount == 0 { writeVerification(checkingKeys: false, at: now) }
+        if verifier.isHoldingGrants, connection.pipeline.clockAndRoleCheckCount == 0 { writeVerification(checkingKeys: false, at: now) }
         while let body = waiters.popVerified() { body() }
+        if !replyObservers.isEmpty { notifyReplyObservers() }
         // Any reply frees capacity that an attempt may be waiting for, so the delegate is called even without a vote.
         deliver(evenIfEmpty: hadReplies && connection.isReady)
+    }
+
+    /// Runs `body` once more replies have been read, unless the connection ends first.
+    func afterNextReplies(_ body: @escaping () -> Void) { replyObservers.append(body) }
+
+    private func notifyReplyObservers() {
+        let observers = replyObservers
+        replyObservers = []
+        guard connection.isOpen, client.session === self else { return }
+        for observer in observers { observer() }
     }
 
     /// Delivers the unanswered lock requests and the unverified grants as `unknown`.
@@ -332,8 +345,10 @@ final class VotingSession: ConnectionReader {
     /// marker behind its request shows that. An eviction leaves the queue in place.
     func rulesOutKeyLoss(for lease: UInt32) -> Bool {
         let mayEvict = client.quarantine.keyLoss.checksCount && client.quarantine.keyLoss.mayEvict
-        return !mayEvict && !client.quarantine.keyLoss.needsExamination && !keyChecks.isExamining && !keyChecks.awaitsCheck(of: lease)
+        return !mayEvict && !client.quarantine.keyLoss.needsExamination && !keyChecks.isExamining && !awaitsMarkerCheck(of: lease)
     }
+
+    func awaitsMarkerCheck(of lease: UInt32) -> Bool { keyChecks.awaitsCheck(of: lease) }
 
     private var keyEvidence: VoteVerifier.KeyEvidence {
         guard client.quarantine.keyLoss.needsExamination else { return .complete }

@@ -38,7 +38,9 @@ package struct ClientList: Sendable {
             found[client] = entry
         }
         for (key, entry) in found {
-            if key[0].reversed().starts(with: Self.refusalSuffix.utf8.reversed()) {
+            if key[0].reversed().starts(with: Self.refusalSuffix.utf8.reversed()), let idleSeconds = entry.idleSeconds,
+                .seconds(Int64(idleSeconds)) <= Self.longestUsualIdleTime
+            {
                 let parts = [key[0].dropLast(Self.refusalSuffix.utf8.count), key[1]]
                 refusing.insert(parts.map { NodeFault.safe(String(decoding: $0, as: UTF8.self)) }.joined(separator: "@"))
             }

@@ -124,9 +124,9 @@ import Testing
         }
     }
 
-    /// Each batch ends with one clock check, and at most one role check.
+    /// Each batch ends with checks of the marker, the clock and the role. The first one may also check for evictions.
     @Test(arguments: [
-        (nodes: 1, fencing: true, failsOver: false, batches: 4),
+        (nodes: 1, fencing: true, failsOver: false, batches: 2),
         (nodes: 1, fencing: false, failsOver: false, batches: 1),
         (nodes: 1, fencing: true, failsOver: true, batches: 1),
         (nodes: 3, fencing: true, failsOver: false, batches: 1),
@@ -150,8 +150,7 @@ import Testing
             await fleet.settle()
             #expect(calls.count(.granted) == calls.count)
             let checks = (await fleet.commands() - before) / nodes - calls.count
-            // Each batch has a check of the marker and one of the clock, and perhaps those of the evictions and the role.
-            #expect((2 * batches...2 * batches + 2).contains(checks))
+            #expect((3 * batches...3 * batches + 1).contains(checks))
         }
     }
 

@@ -60,7 +60,7 @@ struct StatusCommand: AsyncParsableCommand {
               Keys without a value are omitted. --watch prints one object per line.
 
             EXIT STATUS
-              0   a quorum of nodes can vote
+              0   locks can be acquired
               64  usage error
               69  no lock can be acquired, because too few nodes can vote or a running
                   client has a conflicting list of nodes

@@ -80,10 +80,6 @@ final class HandoverSubscription: HandoverSubscriberDelegate {
         guard node.endpoint.failover == nil else { return coordinator.enter { $0.claim(handovers) } }
         // A handover is a vote, so the node's clock and role must be verified: by the message's own proof, or else by a
         // query on the command connection.
-        if handovers.allSatisfy({ node.confirms($0.proof, for: $0.lease) }) {
-            coordinator.enter { $0.receive(handovers, from: id, runID: runID) }
-        } else {
-            node.verify { [weak coordinator] in coordinator?.enter { $0.receive(handovers, from: id, runID: runID) } }
-        }
+        node.verify(handovers) { [weak coordinator] in coordinator?.enter { $0.receive(handovers, from: id, runID: runID) } }
     }
 }

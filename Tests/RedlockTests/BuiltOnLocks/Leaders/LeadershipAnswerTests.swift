@@ -31,7 +31,8 @@ import ServiceLifecycle
             let before = await fleet.commands()
             await fleet.resume(node: 1)
             let commands = await fleet.commands() - before
-            #expect(commands < 30)
+            // About half of these are the handshake of a new connection. Unlimited polls would add 200.
+            #expect(commands < 35)
         }
     }
 

@@ -72,8 +72,8 @@ import Testing
             #expect(Double(observed.grants) >= 0.97 * mostGrants)
             #expect(observed.overtakes == 0)
             let answeringNodes = freezesOneNode ? 2 : 3
-            // The window may end in the middle of a turn.
-            #expect(commands <= 12 * answeringNodes * (observed.grants + 1))
+            // The window may end in the middle of a turn. Each turn has two checks of the marker, and some check for evictions.
+            #expect(commands <= 15 * answeringNodes * (observed.grants + 1))
         }
     }
 }
