@@ -154,6 +154,7 @@ extension EndToEnd {
             let files = ["job": "set -m; sh -c 'kill -STOP $$; sleep 99' & wait $!; disown; exit 0"]
             try await typing("./redlock run x -- bash job; echo $? >status", files: files) { shell in
                 try await shell.wait(for: "0\n", in: "status")
+                try await shell.wait(for: "sending SIGHUP", in: "screen")
             }
         }
 

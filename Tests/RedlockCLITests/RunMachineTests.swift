@@ -94,6 +94,7 @@ struct RunMachineTests {
 
     private static let scenarios = [
         Scenario("a signal is passed on", .signalled(SIGUSR1), gives: [.signalGroup(SIGUSR1)]),
+        Scenario("SIGUSR1 does not reach background jobs", .childEnded(.status(0), lockIsValid: true), .signalled(SIGUSR1), gives: []),
         Scenario("after a signal the lock is held", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true), gives: clear),
         Scenario(
             "the run finishes when the process group is empty", .signalled(SIGTERM), .childEnded(.status(9), lockIsValid: true),

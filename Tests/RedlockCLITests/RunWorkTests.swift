@@ -114,6 +114,29 @@ extension EndToEnd {
             }
         }
 
+        /// The guard of the nested run is then an orphan in a session of its own, like a daemon.
+        @Test func `the background work of a killed nested run does not outlive the outer run`() async throws {
+            let script = "echo $$ >script; (setsid sh work; true) & echo $! >parent"
+            let inner = "./redlock run y --max-ttl 200s --ttl 200s --grace 90s -- sh -c '\(script)'"
+            try await expectEnd(of: inner + " & echo $! >inner; sleep 200", options: "--grace 100ms") { run in
+                let (script, parent) = (try await run.pid(in: "script"), try await run.pid(in: "parent"))
+                try await eventually("the end of the script") { try ProcessTable.alive(among: [script]).isEmpty }
+                kill(try await run.pid(in: "inner"), SIGKILL)
+                try await eventually("the end of the parent") { try ProcessTable.alive(among: [parent]).isEmpty }
+                run.signal(SIGTERM)
+            }
+        }
+
+        @Test func `the lock is kept for processes that each start the next one and exit`() async throws {
+            let files = ["relay": "if [ $1 -gt 0 ]; then sh relay $(($1 - 1)) & else echo done >log; fi"]
+            try await withRedisServer { server in
+                let line = "./redlock run x -- timeout 99 sh relay 300; exec grep -q done log"
+                try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: files) { run in
+                    #expect(await run.process.waitUntilGone(seconds: 120) && run.process.exitCode == 0)
+                }
+            }
+        }
+
         @Test func `with --on-lost ignore, the command outlives its guard`() async throws {
             let files = ["job": "kill -KILL $PPID; sleep 0.5; exit 3"]
             try await withRedisServer { server in

@@ -77,7 +77,7 @@ static void take_kill_order(int number) {
     has_kill_order = true;
 }
 
-/// Like waitpid for any child, but first reads what only the command's zombie can tell.
+/// Like waitpid for any child, but first reads what only a zombie can tell.
 static pid_t next_change(struct child_run *run, int *status) {
     pid_t child = -1;
 #ifdef __linux__
@@ -85,9 +85,13 @@ static pid_t next_change(struct child_run *run, int *status) {
     if (waitid(P_ALL, 0, &info, WEXITED | WSTOPPED | WCONTINUED | WNOHANG | WNOWAIT) != 0) return -1;
     if (info.si_pid == 0) return 0;
     child = info.si_pid;
+    bool is_end = info.si_code == CLD_EXITED || info.si_code == CLD_KILLED || info.si_code == CLD_DUMPED;
+    if (is_end) child_count_end(run, child);
     struct child_process row;
-    bool is_commands_exit = child == run->command && !run->has_ended && info.si_code == CLD_EXITED;
-    if (is_commands_exit && child_read_process(child, &row) && row.ignored >> (SIGHUP - 1) & 1) run->inherits_ignored_hang_up = true;
+    if (is_end && child == run->command && !run->has_ended && child_read_process(child, &row)) {
+        run->ended_command = row;
+        if (info.si_code == CLD_EXITED && row.ignored >> (SIGHUP - 1) & 1) run->inherits_ignored_hang_up = true;
+    }
 #else
     (void)run;
 #endif
@@ -99,8 +103,9 @@ static void let_go_of_jobs(struct child_run *run) {
     // The group may have programs under nohup.
     child_disarm_tripwire();
     // With a parent in its session, a job that reads the terminal would stop, and keep the lock forever. Without one, the read fails.
-    // The leader of a group cannot start a session.
-    if (adopts_orphans && setpgid(0, getpgid(run->redlock)) == 0 && setsid() < 0) setpgid(0, 0);
+    // The leader of a group cannot start a session. As process 1, `redlock` may be in a group that has no number in its namespace.
+    pid_t group = getpgid(run->redlock);
+    if (adopts_orphans && setpgid(0, group > 0 ? group : run->command) == 0 && setsid() < 0) setpgid(0, 0);
 }
 
 /// Reaps the children that have ended, and reports to `redlock`. Exits when no descendant is left.
@@ -175,7 +180,7 @@ static bool has_work(struct child_run *run, bool *has_group) {
     struct child_work work = child_find_work(run);
     free(work.table.rows);
     *has_group = work.has_group;
-    return work.has_group || work.has_steps;
+    return work.has_group || work.has_steps || work.is_incomplete;
 }
 
 /// The steps get SIGTERM only once the command's group is gone: a supervisor stops its own workers first, and a script would answer
@@ -339,6 +344,12 @@ int child_take_status(struct child_run *run) { return atomic_exchange(&run->stat
 bool child_guard_has_acted(struct child_run *run) { return run->has_acted; }
 
 bool child_is_over(struct child_run *run) { return run->is_over; }
+
+bool child_read_ended_command(struct child_run *run, struct child_process *row) {
+    if (!run->has_ended) return false;
+    *row = run->ended_command;
+    return row->pid != 0;
+}
 
 void child_succeed_guard(struct child_run *run) { run->root = run->redlock; }
 

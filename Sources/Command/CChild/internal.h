@@ -12,7 +12,8 @@
 #define GUARD_NAME "lock-guard"
 
 /// Tells the guard of a nested run to kill its work at once. Only that guard knows which of its orphans are work.
-#define GUARD_KILL_ORDER SIGALRM
+/// No script sends this signal to its parent.
+#define GUARD_KILL_ORDER SIGVTALRM
 
 /// No system has higher process IDs.
 #define PID_LIMIT (1 << 22)
@@ -37,6 +38,10 @@ struct child_run {
     // The guard's reports.
     _Atomic int status;
     _Atomic bool has_ended, has_exited, has_acted, is_over;
+    /// The command as a zombie, written before `has_ended`. Its `pid` is 0 if that could not be read.
+    struct child_process ended_command;
+    /// How many processes the guard has reaped that were not in a daemon's session.
+    _Atomic unsigned reaped_count;
     /// Set if the guard acts after the command has exited by itself, which a stalled `redlock` does not know yet.
     _Atomic bool guard_spares_nohup;
 
@@ -85,6 +90,11 @@ int child_execute(const char *path, char **arguments, char **environment, pid_t 
 void child_arm_tripwire(pid_t group);
 
 void child_disarm_tripwire(void);
+
+// MARK: work.c
+
+/// Counts a child that the guard is about to reap, unless it was a daemon.
+void child_count_end(struct child_run *run, pid_t child);
 
 // MARK: process_table.c
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /// What a reading of the table is for.
 struct reading {
@@ -42,6 +43,11 @@ static bool is_claimed(struct child_run *run, const struct child_process *row) {
 static bool is_session_claimed(struct child_run *run, struct child_table table, pid_t session) {
     int leader = child_index(table, session);
     return leader < 0 ? has_claim(run, session) : is_claimed(run, &table.rows[leader]);
+}
+
+void child_count_end(struct child_run *run, pid_t child) {
+    pid_t session = getsid(child);
+    if (session == run->session || (run->has_claims && has_claim(run, session))) run->reaped_count++;
 }
 
 static void claim(struct child_run *run, pid_t process, long long start) {
@@ -93,7 +99,9 @@ static void record(struct child_run *run, pid_t last_pid, struct child_table tab
 static struct child_work survey(struct child_run *run, struct reading reading) {
     struct child_work work = {0};
     if (run->is_over) return work;
+    unsigned reaped_count = run->reaped_count;
     struct child_table table = child_read_table();
+    work.is_incomplete = run->reaped_count != reaped_count;
     pid_t group = present_group(run);
     struct verdict *verdicts = calloc((size_t)table.count + 1, sizeof *verdicts);
     pid_t *sessions = calloc((size_t)table.count + 1, sizeof *sessions);
@@ -106,6 +114,7 @@ static struct child_work survey(struct child_run *run, struct reading reading) {
             struct child_process row = table.rows[index];
             bool is_member = group != 0 && row.group == group;
             is_group_visible |= is_member;
+            work.is_incomplete |= verdicts[index].is_work && !row.is_alive && row.parent == run->root;
             if (!verdicts[index].is_work || !row.is_alive) continue;
             work.table.rows[work.table.count++] = row;
             work.has_group |= is_member;
@@ -186,7 +195,8 @@ bool child_terminate_steps(struct child_run *run) {
     return work.has_steps;
 }
 
-static void kill_all(struct child_table work) {
+static void kill_all(struct child_run *run, struct child_table work) {
+    pid_t own_group = getpgid(run->redlock);
     // All stop first, so that no script answers the death of its step with another.
     for (const struct child_process *row = work.rows; row < work.rows + work.count; row++) {
         if (!row->is_guard) kill(row->pid, SIGSTOP);
@@ -194,6 +204,9 @@ static void kill_all(struct child_table work) {
     for (const struct child_process *row = work.rows; row < work.rows + work.count; row++) {
         kill(row->pid, row->is_guard ? GUARD_KILL_ORDER : SIGKILL);
         if (row->is_guard) kill(row->pid, SIGCONT);
+        // A step may have forked and exited since the reading, but no fork escapes a signal for its group.
+        bool has_step_group = row->group > 1 && row->group != run->group && row->group != own_group && row->group != run->guard;
+        if (has_step_group && !row->is_guard && !spares_nohup(run) && own_group >= 0) kill(-row->group, SIGKILL);
     }
     free(work.rows);
 }
@@ -202,9 +215,9 @@ bool child_kill_work(struct child_run *run) {
     // The group must neither work nor start steps while the table is read, but its death would orphan the steps.
     child_signal_group(run, SIGSTOP);
     struct child_work work = survey(run, CLAIM_BEFORE);
-    kill_all(work.table);
+    kill_all(run, work.table);
     bool is_delivered = child_signal_group(run, SIGKILL);
     // Steps may have forked since the reading.
-    kill_all(survey(run, CLAIM_AFTER).table);
+    kill_all(run, survey(run, CLAIM_AFTER).table);
     return is_delivered || !work.has_group;
 }

@@ -76,7 +76,9 @@ void child_mark_work(const struct child_run *run, struct child_table table, stru
             bool is_attached = parent >= 0 && verdicts[parent].is_work && !table.rows[parent].is_guard;
             bool was_attached = verdict->is_claimed || verdict->has_claimed_session || verdict->is_fresh_orphan;
             bool shares_session = contains(sessions, session_count, row->session);
-            if (!is_attached && !was_attached && !shares_session) continue;
+            // A guard that has lost its `redlock` may have a session of its own, but is still ending that run's work.
+            bool is_ending_guard = row->is_guard && is_child_of_root(run, row);
+            if (!is_attached && !was_attached && !shares_session && !is_ending_guard) continue;
             has_grown = verdict->is_work = true;
             // The middle process of a double fork may linger as a zombie in the daemon's session.
             if (row->is_alive && !shares_session) sessions[session_count++] = row->session;

@@ -87,6 +87,9 @@ bool child_guard_has_acted(struct child_run *run);
 /// Whether the command and all its descendants are known to be gone. The guard then exits.
 bool child_is_over(struct child_run *run);
 
+/// Reads the command's last row in the process table. Returns false if it has not ended, or the guard could not read that row.
+bool child_read_ended_command(struct child_run *run, struct child_process *row);
+
 /// Makes `redlock` look for the work among its own descendants, because the guard has died.
 void child_succeed_guard(struct child_run *run);
 
@@ -105,6 +108,8 @@ struct child_work {
     struct child_table table;
     /// Whether there is work in the command's group, and outside it. Only the first is known without a table.
     bool has_group, has_steps;
+    /// Whether work has ended just now. The table may then lack a process that it had started.
+    bool is_incomplete;
 };
 
 struct child_work child_find_work(struct child_run *run);

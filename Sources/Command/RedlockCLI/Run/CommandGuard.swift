@@ -12,6 +12,13 @@ struct CommandGuard: @unchecked Sendable {
 
     var process: pid_t { child_guard(run) }
 
+    /// The command's signal dispositions when it ended; nil before that, and on macOS.
+    var finalDispositions: SignalDispositions? {
+        var row = child_process()
+        guard child_read_ended_command(run, &row) else { return nil }
+        return SignalDispositions(ignored: UInt64(row.ignored), caught: UInt64(row.caught))
+    }
+
     /// Whether the guard has exited because no descendant is left.
     var isOver: Bool { child_is_over(run) }
 

@@ -11,8 +11,10 @@ struct CommandWork {
         let processes: [ProcessEntry]
         /// Whether some work is in the command's group. This is known even where `processes` does not show it.
         let hasGroup: Bool
+        /// Whether work has ended just now, and may have started a process that `processes` lacks.
+        let isIncomplete: Bool
 
-        var isEmpty: Bool { processes.isEmpty && !hasGroup }
+        var isEmpty: Bool { processes.isEmpty && !hasGroup && !isIncomplete }
     }
 
     private let run: OpaquePointer
@@ -30,7 +32,7 @@ struct CommandWork {
         let work = child_find_work(run)
         defer { free(work.table.rows) }
         let rows = UnsafeBufferPointer(start: work.table.rows, count: Int(work.table.count))
-        return Reading(processes: rows.map(ProcessEntry.init(row:)), hasGroup: work.has_group)
+        return Reading(processes: rows.map(ProcessEntry.init(row:)), hasGroup: work.has_group, isIncomplete: work.is_incomplete)
     }
 
     /// Sends a signal to the group. SIGKILL goes to the steps too, and SIGCONT to those that we have stopped. Returns false if all of

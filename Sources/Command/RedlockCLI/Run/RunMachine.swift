@@ -253,6 +253,8 @@ struct RunMachine: Hashable {
             state = .running(stop: number)
             return [.signalGroup(number), .stopAll]
         }
+        // These were meant for the command. They would kill most background jobs, and the run would still report success.
+        if number == SIGUSR1 || number == SIGUSR2 { return [] }
         guard Self.endingSignals.contains(number) else { return [.signalGroup(number)] }
         isAskedToEnd = true
         state = .ending(.signal(number), isKilled: false)

@@ -48,7 +48,11 @@ extension RunSession {
         let adoptedGroups = Set(processes.filter { $0.parent == child.commandGuard.process }.map(\.group))
         let stoppedGroups = adoptedGroups.intersection(processes.filter(\.isStopped).map(\.group))
         for process in processes where stoppedGroups.contains(process.group) {
-            if process.group != child.group { kill(process.pid, SIGHUP) }
+            if process.group != child.group {
+                RunMessages.log(
+                    "sending SIGHUP to \(Escaping.name(process.name)) (pid \(process.pid)), whose job the command has left stopped")
+                kill(process.pid, SIGHUP)
+            }
             kill(process.pid, SIGCONT)
         }
     }

@@ -175,6 +175,7 @@ final class RunSession: @unchecked Sendable {
             // The guard may have acted just now.
             pollGuard()
             if case .childEnded(let end, let lockIsValid) = event, case .running = machine.state {
+                examineChild()
                 let isSuccess = end == .status(0) && lockIsValid
                 if terminal?.hasInterruptedCommand(afterSuccess: isSuccess) == true { handle(.interrupted) }
             }
@@ -185,7 +186,7 @@ final class RunSession: @unchecked Sendable {
     /// Tells the machine whether the command is an interactive shell, which matters only on a terminal.
     func examineChild() {
         guard terminal != nil, case .running = machine.state, machine.ownOutcome == nil, let child else { return }
-        guard let dispositions = ProcessEntry(reading: child.group)?.dispositions else { return }
+        guard let dispositions = child.commandGuard.finalDispositions ?? ProcessEntry(reading: child.group)?.dispositions else { return }
         handle(.childExamined(isInteractiveShell: dispositions.areThoseOfInteractiveShell))
     }
 
