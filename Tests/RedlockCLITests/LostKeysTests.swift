@@ -1,4 +1,6 @@
+import FaultyLinks
 import Foundation
+import NIOCore
 import RedisServers
 import TestSupport
 import Testing
@@ -58,6 +60,33 @@ extension EndToEnd {
                 try await evict(fleet[0])
                 let refused = try await program("admit")
                 #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may lack locks"), "\(refused)")
+            }
+        }
+
+        @Test func `a run that gives up at once has started the pause for later runs`() async throws {
+            try await withDistantFlushedServer { server, program in
+                let run = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
+                let marker = try await server.cli("GET", Self.marker)
+                #expect(run.status != 0 && marker.contains(" "), "\(run)")
+            }
+        }
+
+        @Test func `admit ends the pause after a flush on a distant server at the first try`() async throws {
+            try await withDistantFlushedServer { _, program in
+                let admitted = try await program("admit", "--yes")
+                #expect(admitted.status == 0, "\(admitted)")
+            }
+        }
+
+        private func withDistantFlushedServer(_ body: (RedisServer, Program) async throws -> Void) async throws {
+            try await withVotingFleet(1) { fleet, nodes in
+                #expect(try await Program(nodes: nodes)("run", "x", "--", "true").status == 0)
+                try await fleet[0].perform("FLUSHALL")
+                let proxy = try await FaultProxy(clients: 1, nodePorts: [fleet[0].port])
+                try await ending(with: { await proxy.stop() }) {
+                    await proxy.links[0][0].begin(1, LinkCondition(delay: .milliseconds(5)))
+                    try await body(fleet[0], Program(nodes: proxy.urls(for: 0)))
+                }
             }
         }
 

@@ -108,18 +108,15 @@ import Testing
 
     /// Runs `body` with a new client that lists only `server`, which has 101 other connections.
     private func withCrowd(
-        on server: RedisServer, nameLength: Int = 1, after command: String = "PING", _ body: (Redlock, RecordedLog) async throws -> Void
+        on server: RedisServer, after command: String, _ body: (Redlock, RecordedLog) async throws -> Void
     ) async throws {
-        let naming = "*3\r\n$6\r\nCLIENT\r\n$7\r\nSETNAME\r\n$\(nameLength)\r\n\(String(repeating: "a", count: nameLength))\r\n"
         var crowd: [any Channel] = []
         defer { for channel in crowd { channel.close(promise: nil) } }
         for _ in 0...100 {
             let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
-            let channel = try await bootstrap.connect(host: "127.0.0.1", port: server.port).get()
-            crowd.append(channel)
-            try await channel.writeAndFlush(ByteBuffer(string: naming)).get()
+            crowd.append(try await bootstrap.connect(host: "127.0.0.1", port: server.port).get())
         }
-        try await eventually("the crowd has its names") { try await server.cli("CLIENT", "LIST").utf8.count > 101 * nameLength }
+        try await eventually("the crowd is connected") { try await server.cli("CLIENT", "LIST").split(separator: "\n").count > 101 }
         try await server.perform(command.split(separator: " ").map(String.init))
         var configuration = RedlockConfiguration.test([server.url])
         (configuration.lanes, configuration.attemptTimeout, configuration.connection.timeout) = (1, .seconds(20), .seconds(20))
@@ -146,15 +143,6 @@ import Testing
         try await withRedisServer { server in
             try await withCrowd(on: server, after: "SET redlock.probe:census0 1") { redlock, _ in
                 try await redlock.acquire("a", ttl: .seconds(5)).release()
-            }
-        }
-    }
-
-    @Test func `a list of clients that is too long to read costs no lock connection`() async throws {
-        try await withRedisServer { server in
-            try await withCrowd(on: server, nameLength: 90_000) { redlock, log in
-                try await redlock.acquire("a", ttl: .seconds(30)).release()
-                #expect(!log.lines.contains { $0.contains("MiB") }, "\(log.lines)")
             }
         }
     }

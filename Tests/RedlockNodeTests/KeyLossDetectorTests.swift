@@ -64,6 +64,19 @@ import Testing
         }
     }
 
+    @Test func `the cause of a pause on a node that fails over is the latest loss`() throws {
+        var server = Server()
+        (server.failsOver, server.evictedKeys) = (true, 5)
+        try server.connect()
+        (server.runID, server.evictedKeys) = ("b", 0)
+        server.second += 1
+        #expect(try server.connect().latest?.cause == .eviction)
+        server.evictedKeys = 5
+        server.flush()
+        server.second += 100
+        #expect(try server.connect().latest?.cause == .flush)
+    }
+
     @Test func `first use of a server that has lost nothing starts no pause`() throws {
         var server = Server()
         server.statistics = "cmdstat_flushall:calls=0,usec=0,rejected_calls=3\ncmdstat_swapdb:calls=1,usec=1,failed_calls=1\n"

@@ -101,6 +101,7 @@ import Testing
         #expect(crowded.turn(prefix: "p:", lane: 1, of: 2)?.command == ["SET", "p:redlock.probe:census1", "1", "NX", "PX", "200"])
         #expect([false, true].map { crowded.turn(prefix: "", lane: 0, of: 1, waits: $0)?.retries } == [0, 9])
         #expect(CensusPacing(connections: 101).turn(prefix: "", lane: 0, of: 1, waits: true)?.retries == 20)
+        #expect(!crowded.isListLong && CensusPacing(connections: 10_000).isListLong)
         #expect(crowded.routineInterval == .seconds(1_000) && crowded.validity == .seconds(10))
     }
 

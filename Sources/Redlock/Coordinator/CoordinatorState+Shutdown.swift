@@ -36,7 +36,7 @@ extension CoordinatorState {
         if case .awaitingHolders(let end) = shutdown.stage, leases.openCount == 0 || now >= end {
             shutdown.stage = .awaitingReleases(now + configuration.attemptTimeout)
         }
-        if case .awaitingReleases(let end) = shutdown.stage, now >= end || leases.haveBeenReleased(at: nodeGroup.up) {
+        if case .awaitingReleases(let end) = shutdown.stage, now >= end || isDrained {
             close(at: now)
         }
         if shutdown.isOver {
@@ -44,6 +44,8 @@ extension CoordinatorState {
             shutdown.calls = []
         }
     }
+
+    private var isDrained: Bool { leases.haveBeenReleased(at: nodeGroup.up) && !nodeGroup.nodes.contains(where: \.isRecordingKeyLoss) }
 
     /// Closes the mailbox and the connections. Locks that are still held are not deleted, because their holders may be at work.
     private mutating func close(at now: Instant) {

@@ -13,8 +13,8 @@ struct KeyLossChecks {
 
     /// The encoded `GET` of the marker.
     let markerCheck: ByteBuffer
-    private var writtenMarkerCount = 0
-    private var answeredMarkerCount = 0
+    private(set) var writtenMarkerCount = 0
+    private(set) var answeredMarkerCount = 0
     /// The leases that may have joined a wait queue, with the number of the unanswered `markerCheck` behind that request.
     private var uncheckedEnqueues = Deque<(lease: UInt32, check: Int)>()
     /// Whether the server owes the replies to an examination.

@@ -24,6 +24,11 @@ extension NodeClient {
     /// Whether the server may have lost its vote for another client within the last quarantine, as far as the checks have shown.
     package func mayHaveLostKeys(at now: Instant) -> Bool { now < quarantine.keyLossPauseEnd || quarantine.keyLoss.needsExamination }
 
+    /// Whether the client is about to record a loss in the marker. If it exits first, the pause begins anew for the next client.
+    package var isRecordingKeyLoss: Bool {
+        !options.isObserver && quarantine.keyLoss.unrecorded != nil && (session?.unansweredQueryCount ?? 0) > 0
+    }
+
     /// Checks whether the server's settings now let it evict keys, or no longer do.
     package func checkEvictionPolicy() {
         guard quarantine.keyLoss.checksCount, refusal == nil else { return }
@@ -42,6 +47,13 @@ extension NodeClient {
     package func admitAfterKeyLoss(timeout: Nanoseconds) async throws(NodeFault) {
         let isPaused = try? await eventLoop.submit { self.keyLossPause(at: self.environment.now()) != nil }.get()
         guard isPaused == true else { return }
+        // After a flush, any client's connection changes the marker twice, including our own.
+        for _ in 0..<3 where try await storeAdmission(timeout: timeout) { return }
+        throw NodeFault(.notServing, "has changed its marker \(markerKey) meanwhile; run admit again")
+    }
+
+    /// Returns false if the marker has changed between the examination and the write.
+    private func storeAdmission(timeout: Nanoseconds) async throws(NodeFault) -> Bool {
         let replies = try await link.commands(examination, timeout: timeout)
         let marker = try? await eventLoop.submit {
             self.reading(from: replies).flatMap { self.quarantine.keyLoss.admission(after: $0, randomID: self.environment.seed()) }
@@ -49,9 +61,9 @@ extension NodeClient {
         guard let marker else { throw NodeFault(.notServing, "does not show its marker \(markerKey); run admit again") }
         let write = commands(replacing: replies[0].text.map { Array($0.utf8) }, with: marker)
         switch try await link.commands(write, timeout: timeout).last {
-        case .integer(1)?, .status?: return
+        case .integer(1)?, .status?: return true
         case .error(let text)?: throw NodeFault(errorReply: text, of: endpoint.spelling)
-        default: throw NodeFault(.notServing, "has changed its marker \(markerKey) meanwhile; run admit again")
+        default: return false
         }
     }
 

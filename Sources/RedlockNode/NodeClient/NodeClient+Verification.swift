@@ -14,13 +14,15 @@ extension NodeClient {
     /// A handover can overtake the marker check behind its enqueue request. That reply is then under way, so waiting for it takes
     /// less time than another verification.
     package func verify(_ handovers: [Handover], then body: @escaping () -> Void) {
-        if let session, handovers.contains(where: { session.awaitsMarkerCheck(of: $0.lease) }) {
-            session.afterNextReplies { [weak self] in self?.verify(handovers, then: body) }
-        } else if handovers.allSatisfy({ confirms($0.proof, for: $0.lease) }) {
-            body()
-        } else {
-            verify(then: body)
+        guard let session, handovers.contains(where: { session.awaitsMarkerCheck(of: $0.lease) }) else {
+            return confirmOrVerify(handovers, then: body)
         }
+        // It waits only once, because a lease that keeps joining the queue of a distant node always awaits some check.
+        session.afterMarkerChecks { [weak self] in self?.confirmOrVerify(handovers, then: body) }
+    }
+
+    private func confirmOrVerify(_ handovers: [Handover], then body: @escaping () -> Void) {
+        if handovers.allSatisfy({ confirms($0.proof, for: $0.lease) }) { body() } else { verify(then: body) }
     }
 
     /// Checks that the server's clock was not stepped, and that the server has neither been a replica nor lost keys.

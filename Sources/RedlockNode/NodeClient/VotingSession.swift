@@ -1,3 +1,4 @@
+import DequeModule
 import NIOCore
 import RedlockCore
 
@@ -50,8 +51,10 @@ final class VotingSession: ConnectionReader {
     var mayProbeWrites = true
     /// Whether the server owes replies to a `RightsCheck`.
     var isCheckingRights = false
-    /// See `afterNextReplies(_:)`.
-    private var replyObservers: [() -> Void] = []
+    /// The closures that wait for the reply to the marker check with this number, oldest first.
+    private var markerWaiters = Deque<(check: Int, body: () -> Void)>()
+    /// How many calls of `send(_:then:)` await their replies.
+    private(set) var unansweredQueryCount = 0
     /// The term that was established on this connection, from then until the connection is put into use.
     private var newTerm: TermTracker?
 
@@ -214,20 +217,15 @@ final class VotingSession: ConnectionReader {
         // A grant whose request had no checks behind it needs a verification of its own.
         if verifier.isHoldingGrants, connection.pipeline.clockAndRoleCheckCount == 0 { writeVerification(checkingKeys: false, at: now) }
         while let body = waiters.popVerified() { body() }
-        if !replyObservers.isEmpty { notifyReplyObservers() }
+        while let oldest = markerWaiters.first, oldest.check <= keyChecks.answeredMarkerCount, connection.isOpen, client.session === self {
+            markerWaiters.removeFirst().body()
+        }
         // Any reply frees capacity that an attempt may be waiting for, so the delegate is called even without a vote.
         deliver(evenIfEmpty: hadReplies && connection.isReady)
     }
 
-    /// Runs `body` once more replies have been read, unless the connection ends first.
-    func afterNextReplies(_ body: @escaping () -> Void) { replyObservers.append(body) }
-
-    private func notifyReplyObservers() {
-        let observers = replyObservers
-        replyObservers = []
-        guard connection.isOpen, client.session === self else { return }
-        for observer in observers { observer() }
-    }
+    /// Runs `body` once the marker checks written so far are answered, unless the connection ends first. One must be unanswered.
+    func afterMarkerChecks(_ body: @escaping () -> Void) { markerWaiters.append((keyChecks.writtenMarkerCount, body)) }
 
     /// Delivers the unanswered lock requests and the unverified grants as `unknown`.
     func connectionClosed(unanswered: [NodeTicket]) {
@@ -390,10 +388,12 @@ final class VotingSession: ConnectionReader {
         let collect = { (reply: RESPValue) in
             replies.append(reply)
             guard replies.count == commands.count else { return }
+            self.unansweredQueryCount -= 1
             let fallback = ScriptFallback(commands, replies: replies)
             guard !fallback.remaining.isEmpty else { return completion(fallback.settled) }
             self.send(fallback.remaining) { completion(fallback.settled + $0) }
         }
+        unansweredQueryCount += 1
         connection.writeCommands(commands, as: .query(collect))
     }
 }

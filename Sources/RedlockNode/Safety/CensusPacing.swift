@@ -23,8 +23,8 @@ package struct CensusPacing {
 
     package init(connections: Int) { self.connections = Int64(min(max(connections, 0), 1_000_000)) }
 
-    /// Whether the server has so many connections that clients take turns, and read the list over a connection of its own.
-    package var isCrowded: Bool { connections > Self.fewConnections }
+    /// Whether the list may come near `ReplyTape.byteLimit`, which takes some 20,000 connections with usual names.
+    package var isListLong: Bool { connections > 5_000 }
 
     /// The time between two routine censuses. If every connection is a client's, they list 1,000 connections per second in all.
     package var routineInterval: Nanoseconds { max(.seconds(4), .milliseconds(connections * connections)) }
@@ -40,7 +40,7 @@ package struct CensusPacing {
     ///
     /// - Parameter waits: whether a client that misses its turn tries again, for up to `patience`.
     package func turn(prefix: String, lane: Int, of lanes: Int, waits: Bool = false) -> Turn? {
-        guard isCrowded else { return nil }
+        guard connections > Self.fewConnections else { return nil }
         let milliseconds = connections * Int64(lanes) / 10
         let delay = min(.milliseconds(max(milliseconds + 1, 50)), Self.patience)
         return Turn(

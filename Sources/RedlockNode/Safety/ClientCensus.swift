@@ -8,7 +8,7 @@ package import RedlockCore
 package final class ClientCensus {
     private let link: NodeLink
     private let timeout: Nanoseconds
-    private let isCrowded: Bool
+    private let isListLong: Bool
     private var queries: [ServerQuery] = []
     private var timer: Scheduled<Void>?
     private var retry: Scheduled<Void>?
@@ -26,18 +26,18 @@ package final class ClientCensus {
     ///
     /// - Parameters:
     ///   - prefix: the key prefix that the clients would have without voters; nil to ask no other shard.
-    ///   - isCrowded: whether to ask over another connection. A list above `ReplyTape.byteLimit` ends the connection that receives it.
+    ///   - isListLong: whether to ask over another connection. A list above `ReplyTape.byteLimit` ends the connection that receives it.
     ///   - turn: the turn without which the census ends without a list.
-    package init(over link: NodeLink, prefix: String?, timeout: Nanoseconds, isCrowded: Bool, turn: CensusPacing.Turn? = nil) {
+    package init(over link: NodeLink, prefix: String?, timeout: Nanoseconds, isListLong: Bool, turn: CensusPacing.Turn? = nil) {
         self.link = link
         self.timeout = timeout
-        self.isCrowded = isCrowded
+        self.isListLong = isListLong
         let bound = NIOLoopBound(self, eventLoop: link.eventLoop)
         let limit = timeout + (turn.map { $0.retryDelay * Int64($0.retries) } ?? .zero)
         timer = link.eventLoop.scheduleTask(in: .nanoseconds(limit.count)) { bound.value.end() }
         if let turn {
             take(turn, prefix: prefix)
-        } else if isCrowded {
+        } else if isListLong {
             // The server must have the link's latest name before it lists its clients over another connection (C26).
             if !link.send(["TIME"], then: { _ in self.ask(prefix: prefix) }) { end() }
         } else {
@@ -50,7 +50,7 @@ package final class ClientCensus {
         await withCheckedContinuation { continuation in
             link.eventLoop.execute {
                 let pacing = CensusPacing(connections: link.connection?.server?.connectedClients ?? 0)
-                ClientCensus(over: link, prefix: prefix, timeout: timeout, isCrowded: pacing.isCrowded)
+                ClientCensus(over: link, prefix: prefix, timeout: timeout, isListLong: pacing.isListLong)
                     .whenOver { continuation.resume(returning: $0) }
             }
         }
@@ -100,16 +100,21 @@ package final class ClientCensus {
             }
         }
         if isViewDue { unansweredCount += 1 }
-        if isCrowded {
-            query(link.connection?.location?.address ?? link.endpoint.address) { self.recordOwnServer($0) }
-        } else if !link.send(["CLIENT", "LIST"], then: { self.recordOwnServer($0) }) {
-            end()
+        guard isListLong else { return askOverLink() }
+        query(link.connection?.location?.address ?? link.endpoint.address) { result in
+            // A server with that many connections may accept no further one.
+            if case .failure(let fault) = result, fault.kind != .protocolViolation { return self.askOverLink() }
+            self.recordOwnServer(try? result.get())
         }
     }
 
-    private func query(_ address: NodeEndpoint.Address, then completion: @escaping (RESPValue?) -> Void) {
+    private func askOverLink() {
+        if !link.send(["CLIENT", "LIST"], then: { self.recordOwnServer($0) }) { end() }
+    }
+
+    private func query(_ address: NodeEndpoint.Address, then completion: @escaping (Result<RESPValue, NodeFault>) -> Void) {
         let server = link.access.forQuery(at: address, asWitness: false)
-        queries.append(ServerQuery(server, commands: [["CLIENT", "LIST"]], timeout: timeout) { completion(try? $0.get().replies[0]) })
+        queries.append(ServerQuery(server, commands: [["CLIENT", "LIST"]], timeout: timeout) { completion($0.map { $0.replies[0] }) })
     }
 
     private func recordOwnServer(_ reply: RESPValue?) {
@@ -127,7 +132,7 @@ package final class ClientCensus {
         for member in view.members where !member.isMyself && !member.hasFailed && slots.contains(where: member.owns) {
             guard let address = view.address(of: member, like: ownAddress) else { continue }
             unansweredCount += 1
-            query(address) { self.record($0) }
+            query(address) { self.record(try? $0.get()) }
         }
     }
 

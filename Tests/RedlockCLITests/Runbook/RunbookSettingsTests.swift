@@ -163,10 +163,10 @@ extension EndToEnd {
 
         // MARK: Shortcuts
 
+        /// A client keeps the longer pause only if it has seen the other client (C25).
         @Test func `raising maxTTL in one client after another gives a second holder`() async throws {
             try await SceneSite.with(.managedAddress) { site, settings in
                 let ledger = SceneLedger()
-                let old = try settings.client()
                 let raised = try SceneSettings(nodes: settings.nodes, maxTTLSeconds: 600).client()
                 func acquire(with client: Redlock, ttl: Duration? = nil) async throws {
                     try await patiently("the lock is granted") {
@@ -175,7 +175,7 @@ extension EndToEnd {
                         return lease.isValid
                     }
                 }
-                try await ending(with: { for client in [old, raised] { await client.shutdown() } }) {
+                try await ending(with: { await raised.shutdown() }) {
                     try await patiently("the node is admitted") { try await settings.terminal("admit", "--yes").status == 0 }
                     try await site.lose {
                         // The default TTL grows to 30 s, which is enough unless the machine stalls.
@@ -184,8 +184,9 @@ extension EndToEnd {
                         ledger.orphan("x")
                         await raised.shutdown()
                     }
-                    try await acquire(with: old)
                 }
+                let old = try settings.client()
+                try await ending(with: { await old.shutdown() }) { try await acquire(with: old) }
                 #expect(ledger.violations == [.secondHolder("x")])
             }
         }

@@ -183,7 +183,7 @@ extension Diagnosis {
                 : "give it the clients' nodes, prefix and max-ttl, for example in the file for --config"
             problems.append(
                 Finding(
-                    .clients, .warning,
+                    .clients, comparison.conflictingClient == nil ? .warning : .error,
                     "this command has other settings than the clients: \(own.joined(separator: ", "))", remedy, why: why))
         }
         let majority = comparison.majority[deployment.sharedSettings.prefix]

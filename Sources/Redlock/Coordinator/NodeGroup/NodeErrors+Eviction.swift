@@ -7,10 +7,13 @@ import RedlockNode
 /// count of evicted keys just ahead of an extension. Replies come in order, so the count is known when the loss is, and
 /// no holder is told to stop any later for it.
 extension NodeErrors {
-    /// The loss of a lease whose extension the nodes refused, with eviction as its cause as far as there is evidence.
+    /// The loss of a lease whose extension the nodes refused, with an eviction or a flush as its cause as far as there is evidence.
     func refusedLoss(of record: LeaseRecord, at now: Instant) -> LeaseLoss {
         if let eviction = likelyEviction(of: record, at: now) {
             return .refused.saying("\(eviction); another client may hold the lock")
+        }
+        if let node = nodes.first(where: { $0.keyLossPause(at: now)?.cause == .flush }) {
+            return .refused.saying("\(LeaseLoss.refused); \(node.endpoint) may have been flushed")
         }
         guard let node = nodes.first(where: { $0.evictionRisk != nil }), let risk = node.evictionRisk else { return .refused }
         return .refused.saying("\(LeaseLoss.refused); \(node.endpoint) may have evicted the key (maxmemory-policy \(risk.policy))")

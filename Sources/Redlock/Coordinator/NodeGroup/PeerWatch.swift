@@ -152,7 +152,7 @@ final class PeerWatch {
         // A returning client has just had its turn.
         let census = ClientCensus(
             over: node.link, prefix: asksOtherShards ? settings.comparablePrefix(on: configuration.endpoints) : nil,
-            timeout: configuration.client.connectTimeout, isCrowded: pacing.isCrowded, turn: tracker.standing == .returning ? nil : turn)
+            timeout: configuration.client.connectTimeout, isListLong: pacing.isListLong, turn: tracker.standing == .returning ? nil : turn)
         // The census of an earlier connection will get no answer.
         let previous = records[index].census
         records[index].census = census

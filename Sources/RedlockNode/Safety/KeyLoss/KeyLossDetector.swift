@@ -211,6 +211,7 @@ struct KeyLossDetector {
             next.evictions = count
         }
         // The later time gives the cause, and a new marker takes all earlier evictions for recent ones.
+        if stored == nil, next.evictedAt == time, reading.server.failsOver, reading.showsFlush { next.flushedAt = time }
         if flushToRecordAfter != nil { next.evictedAt = min(next.evictedAt, time - IntactMarker.microsecond) }
         // A time in the future shows that the clock was set back. Waiting for it could take any time.
         next.flushedAt = min(next.flushedAt, time)
@@ -227,7 +228,8 @@ struct KeyLossDetector {
         // The two times are equal if the marker was missing. Unless the server can have evicted the marker, a flush has deleted it.
         let isEviction = record.evictedAt == record.flushedAt ? reading.server.mayHaveEvictedAnyKey : record.evictedAt > record.flushedAt
         guard scope == .flushesAndEvictions, isEviction else { return reading.isFlushUnproved ? .statisticsReset : .flush }
-        return record.evictions.keys == 0 ? .statisticsReset : .eviction
+        // After a failover, the count is that of the new primary, which may have evicted nothing.
+        return record.evictions.keys == 0 && record.evictions.reset != 0 ? .statisticsReset : .eviction
     }
 
     /// Translates the latest loss in a marker to this client's clock.

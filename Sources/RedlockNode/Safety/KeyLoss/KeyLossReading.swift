@@ -22,6 +22,8 @@ struct KeyLossReading {
     let evictions: EvictionCount?
     /// Whether the server may have been flushed while its marker didn't exist.
     let mayHaveBeenFlushed: Bool
+    /// Whether the statistics show a flush, however long ago.
+    let showsFlush: Bool
     /// Whether the server's statistics were reset, and show no flush since then.
     let isFlushUnproved: Bool
     /// The server's clock; nil if the server hides it.
@@ -50,7 +52,8 @@ struct KeyLossReading {
         // pause, and an admission marker shows that the operator has admitted the server since the flush.
         let hasOtherMarker = server.failsOver || (server.isAdmitted && !wasSwapped)
         mayHaveBeenFlushed = !hasOtherMarker && (wasFlushed || wasSwapped || reset > 0)
-        isFlushUnproved = reset > 0 && !wasFlushed && !wasSwapped
+        showsFlush = wasFlushed || wasSwapped
+        isFlushUnproved = reset > 0 && !showsFlush
     }
 }
 
