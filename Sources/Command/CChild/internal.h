@@ -40,7 +40,7 @@ struct child_run {
     _Atomic bool has_ended, has_exited, has_acted, is_over;
     /// The command as a zombie, written before `has_ended`. Its `pid` is 0 if that could not be read.
     struct child_process ended_command;
-    /// How many processes the guard has reaped that were not in a daemon's session.
+    /// How many processes the guard has reaped that were neither daemons nor spared.
     _Atomic unsigned reaped_count;
     /// Set if the guard acts after the command has exited by itself, which a stalled `redlock` does not know yet.
     _Atomic bool guard_spares_nohup;

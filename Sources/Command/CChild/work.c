@@ -33,6 +33,10 @@ static pid_t present_group(struct child_run *run) {
 
 static bool spares_nohup(struct child_run *run) { return run->spares_nohup || run->guard_spares_nohup; }
 
+static bool ignores_hang_up(struct child_run *run, const struct child_process *row) {
+    return (row->ignored >> (SIGHUP - 1) & 1) && !run->inherits_ignored_hang_up;
+}
+
 static bool has_claim(struct child_run *run, pid_t process) { return process > 0 && run->claims[process].generation == run->generation; }
 
 static bool is_claimed(struct child_run *run, const struct child_process *row) {
@@ -47,7 +51,9 @@ static bool is_session_claimed(struct child_run *run, struct child_table table, 
 
 void child_count_end(struct child_run *run, pid_t child) {
     pid_t session = getsid(child);
-    if (session == run->session || (run->has_claims && has_claim(run, session))) run->reaped_count++;
+    if (session != run->session && !(run->has_claims && has_claim(run, session))) return;
+    struct child_process row;
+    if (!spares_nohup(run) || !child_read_process(child, &row) || !ignores_hang_up(run, &row)) run->reaped_count++;
 }
 
 static void claim(struct child_run *run, pid_t process, long long start) {
@@ -74,8 +80,7 @@ static void judge(struct child_run *run, struct reading reading, struct child_ta
         bool is_distrusted = distrusts_orphans && row->parent == run->root && row->pid <= reading.last_pid;
         verdict->is_fresh_orphan = is_distrusted && run->sightings[row->pid] < SETTLED;
         if (!spares_nohup(run)) continue;
-        bool ignores_hang_up = (row->ignored >> (SIGHUP - 1) & 1) && !run->inherits_ignored_hang_up;
-        verdict->is_under_nohup = ignores_hang_up || child_has_nohup_variable(row->pid);
+        verdict->is_under_nohup = ignores_hang_up(run, row) || child_has_nohup_variable(row->pid);
     }
     child_mark_work(run, table, verdicts, sessions);
 }
@@ -87,7 +92,7 @@ static void record(struct child_run *run, pid_t last_pid, struct child_table tab
         if (!row->is_alive || !verdicts[index].is_descendant || row->pid > last_pid) continue;
         if (verdicts[index].is_work) {
             claim(run, row->pid, row->start);
-            if (row->session > 0 && child_index(table, row->session) < 0) claim(run, row->session, 0);
+            if (row->session > 0 && !row->is_guard && child_index(table, row->session) < 0) claim(run, row->session, 0);
             continue;
         }
         // The daemons of a nested run come to the root when that run's guard ends.
@@ -142,7 +147,9 @@ void child_claim_work(struct child_run *run) { free(survey(run, CLAIM_AFTER).tab
 
 /// Claims what was forked between the last reading and a signal. Later processes are left out, because the answer to the signal may be to
 /// start a daemon, as when a backup script restarts a service.
-static void claim_stragglers(struct child_run *run, pid_t last_pid) { free(survey(run, (struct reading){true, true, last_pid}).table.rows); }
+static void claim_stragglers(struct child_run *run, pid_t last_pid) {
+    free(survey(run, (struct reading){true, true, last_pid}).table.rows);
+}
 
 void child_forget_claims(struct child_run *run) {
     run->generation++;
@@ -206,7 +213,9 @@ static void kill_all(struct child_run *run, struct child_table work) {
         if (row->is_guard) kill(row->pid, SIGCONT);
         // A step may have forked and exited since the reading, but no fork escapes a signal for its group.
         bool has_step_group = row->group > 1 && row->group != run->group && row->group != own_group && row->group != run->guard;
-        if (has_step_group && !row->is_guard && !spares_nohup(run) && own_group >= 0) kill(-row->group, SIGKILL);
+        // A step may also have joined the group of our caller.
+        bool has_foreign_leader = child_index(work, row->group) < 0 && exists(row->group);
+        if (has_step_group && !has_foreign_leader && !row->is_guard && !spares_nohup(run)) kill(-row->group, SIGKILL);
     }
     free(work.rows);
 }

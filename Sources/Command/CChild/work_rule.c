@@ -49,7 +49,8 @@ static void mark_spared(const struct child_run *run, struct child_table table, s
             if (!verdict->is_descendant || verdict->is_spared || verdict->is_claimed || is_command) continue;
             struct verdict parent = verdict_on(row->parent, table, verdicts);
             bool begins_nohup = verdict->is_under_nohup && !parent.is_under_nohup;
-            if (begins_nohup || parent.is_spared || verdict_on(row->group, table, verdicts).is_spared) has_grown = verdict->is_spared = true;
+            bool follows_spared = parent.is_spared || verdict_on(row->group, table, verdicts).is_spared;
+            if (begins_nohup || follows_spared) has_grown = verdict->is_spared = true;
         }
     }
 }
@@ -80,8 +81,8 @@ void child_mark_work(const struct child_run *run, struct child_table table, stru
             bool is_ending_guard = row->is_guard && is_child_of_root(run, row);
             if (!is_attached && !was_attached && !shares_session && !is_ending_guard) continue;
             has_grown = verdict->is_work = true;
-            // The middle process of a double fork may linger as a zombie in the daemon's session.
-            if (row->is_alive && !shares_session) sessions[session_count++] = row->session;
+            // The middle process of a double fork may linger as a zombie in the daemon's session, and so may the guard of a daemon's run.
+            if (row->is_alive && !row->is_guard && !shares_session) sessions[session_count++] = row->session;
         }
     }
 }
