@@ -57,7 +57,11 @@ struct NodeQuarantine {
     /// The end of the quarantine after that (C27).
     private var reroutingQuarantineEnd = Instant.distantPast
     /// The pauses that other clients need, and the last client that has lengthened them; nil if this client's own are long enough.
-    private var longerPause: (basis: PauseBasis, client: String)?
+    private var longerPause: (basis: PauseBasis, client: String)? {
+        didSet { updateKeyLossPauseLength() }
+    }
+    /// How long the pause after lost keys lasts. Computing it in `votesFrom` would make each vote copy this large value.
+    private var keyLossPauseLength = Nanoseconds.zero
     /// When the restart quarantine ends by `longerPause`. Clients that don't know of it count the server's votes sooner. So, as
     /// after a clock step, the additional time stops only new locks, and a missing key raises doubt.
     private var longerQuarantineEnd = Instant.distantPast
@@ -95,6 +99,7 @@ struct NodeQuarantine {
         self.longestLock = longestLock
         self.drift = drift
         clock = ClockStepDetector(drift: drift)
+        updateKeyLossPauseLength()
     }
 
     // MARK: Observations
@@ -256,13 +261,19 @@ struct NodeQuarantine {
     // MARK: Conclusions
 
     /// When the server's votes begin to count, after the restart quarantine and any pause for clock steps or lost keys.
-    var votesFrom: Instant { max(restartQuarantineEnd, longerQuarantineEnd, forwardSteps.quarantineEnd, keyLossPauseEnd) }
+    @inline(__always) var votesFrom: Instant { max(restartQuarantineEnd, longerQuarantineEnd, forwardSteps.quarantineEnd, keyLossPauseEnd) }
 
     /// When every lock that the server may have evicted or flushed has expired (C23, C24); `distantPast` if it has lost none.
-    var keyLossPauseEnd: Instant { pauseEnd(after: keyLoss.latest) }
+    @inline(__always) var keyLossPauseEnd: Instant { pauseEnd(after: keyLoss.latest) }
 
-    private func pauseEnd(after loss: KeyLoss?) -> Instant {
-        loss.map { endOfQuarantine(startingAt: $0.latestAt, for: longerPause?.basis) } ?? .distantPast
+    @inline(__always) private func pauseEnd(after loss: KeyLoss?) -> Instant {
+        guard let loss else { return .distantPast }
+        return loss.latestAt + keyLossPauseLength
+    }
+
+    private mutating func updateKeyLossPauseLength() {
+        let start = Instant(nanoseconds: 0)
+        keyLossPauseLength = endOfQuarantine(startingAt: start, for: longerPause?.basis) - start
     }
 
     /// What the proof of an heir must know about the evictions of the server, when that has just been replaced (F6).
@@ -284,7 +295,7 @@ struct NodeQuarantine {
     var countsUntil: Instant { termWindow?.countsUntil ?? .distantFuture }
 
     /// When the server's votes begin to count; nil if they count at `now`.
-    func quarantineEnd(at now: Instant) -> Instant? { now < votesFrom ? votesFrom : nil }
+    @inline(__always) func quarantineEnd(at now: Instant) -> Instant? { now < votesFrom ? votesFrom : nil }
 
     /// How much longer the quarantine or pause will probably last, for messages; nil if the server's votes count at `now`.
     ///
