@@ -371,6 +371,15 @@ struct ClockReadingTests {
         }
     }
 
+    @Test("a flush is known by the time that the server confirms an extension")
+    func extensionAfterFlush() throws {
+        let text = "0000000000000001 0 a 0 0 0 0 0 0"
+        let server = try Server(marker: "$\(text.utf8.count)\r\n\(text)\r\n")
+        try server.request(Self.extend)
+        server.answer("$-1\r\n:1\r\n")
+        #expect(try server.answers == [.granted()] && server.client.mayHaveLostKeys(at: server.now))
+    }
+
     @Test("many small clock steps add up and are detected")
     func manySteps() {
         var detector = ClockStepDetector(drift: DriftBound())
