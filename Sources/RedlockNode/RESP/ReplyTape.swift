@@ -93,10 +93,8 @@ final class ReplyTape {
         guard head?.kind == .bulk else { return nil }
         return bytes.withUnsafeBufferPointer { text in
             field.withUTF8Buffer { field in
-                var start = 0
-                while start + field.count < text.count, !(text[start] == field[0] && text[start...].starts(with: field)) { start += 1 }
-                let digits = text.dropFirst(start + field.count).prefix(while: \.isASCIIDigit)
-                return Self.number(in: digits)
+                guard let start = System.firstIndex(of: field, in: text) else { return nil }
+                return Self.number(in: text[(start + field.count)...].prefix(while: \.isASCIIDigit))
             }
         }
     }

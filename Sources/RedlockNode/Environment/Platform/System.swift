@@ -29,6 +29,20 @@ package enum System {
         #endif
     }
 
+    /// Where `pattern`, which must not be empty, first occurs in `text`. The standard library's search is too slow for every batch,
+    /// and Swift doesn't import glibc's `memmem`.
+    static func firstIndex(of pattern: UnsafeBufferPointer<UInt8>, in text: UnsafeBufferPointer<UInt8>) -> Int? {
+        guard let base = text.baseAddress, let wanted = pattern.baseAddress else { return nil }
+        let lastStart = text.count - pattern.count
+        var start = 0
+        while start <= lastStart, let found = memchr(base + start, Int32(pattern[0]), lastStart - start + 1) {
+            start = UnsafeRawPointer(found) - UnsafeRawPointer(base)
+            if memcmp(found, wanted, pattern.count) == 0 { return start }
+            start += 1
+        }
+        return nil
+    }
+
     package static var processID: Int32 { getpid() }
 
     /// The value of an environment variable; nil if it is not set.
