@@ -1,4 +1,3 @@
-import DequeModule
 import NIOCore
 import RedlockCore
 
@@ -23,10 +22,16 @@ final class VotingSession: ConnectionReader {
     @exclusivity(unchecked)
     #endif
     private var verifier: VoteVerifier
+    /// The closures that wait for a verification of clock and role, which must begin no earlier than their wait.
     #if !DEBUG
     @exclusivity(unchecked)
     #endif
-    private var waiters = VerificationWaiters()
+    private var waiters = CheckWaiters<Instant>()
+    /// Clock and role are verified for all votes that the server cast before this instant.
+    #if !DEBUG
+    @exclusivity(unchecked)
+    #endif
+    private var verifiedUntil = Instant.distantPast
     #if !DEBUG
     @exclusivity(unchecked)
     #endif
@@ -51,8 +56,8 @@ final class VotingSession: ConnectionReader {
     var mayProbeWrites = true
     /// Whether the server owes replies to a `RightsCheck`.
     var isCheckingRights = false
-    /// The closures that wait for the reply to the marker check with this number, oldest first.
-    private var markerWaiters = Deque<(check: Int, body: () -> Void)>()
+    /// The closures that wait for the reply to the marker check with a given number.
+    private var markerWaiters = CheckWaiters<Int>()
     /// How many calls of `send(_:then:)` await their replies.
     private(set) var unansweredQueryCount = 0
     /// The term that was established on this connection, from then until the connection is put into use.
@@ -120,7 +125,7 @@ final class VotingSession: ConnectionReader {
     func verify(then body: (() -> Void)?) {
         client.eventLoop.assertInEventLoop()
         let now = client.environment.now()
-        if let body { waiters.append(body, at: now) }
+        if let body { waiters.append(body, until: now) }
         writeVerification(checkingKeys: true, at: now)
     }
 
@@ -216,16 +221,14 @@ final class VotingSession: ConnectionReader {
         if client.quarantine.keyLoss.needsExamination { examineServerIfDue(at: now) }
         // A grant whose request had no checks behind it needs a verification of its own.
         if verifier.isHoldingGrants, connection.pipeline.clockAndRoleCheckCount == 0 { writeVerification(checkingKeys: false, at: now) }
-        while let body = waiters.popVerified() { body() }
-        while let oldest = markerWaiters.first, oldest.check <= keyChecks.answeredMarkerCount, connection.isOpen, client.session === self {
-            markerWaiters.removeFirst().body()
-        }
+        while let body = waiters.pop(reachedBy: verifiedUntil) { body() }
+        while let body = markerWaiters.pop(reachedBy: keyChecks.answeredMarkerCount), connection.isOpen, client.session === self { body() }
         // Any reply frees capacity that an attempt may be waiting for, so the delegate is called even without a vote.
         deliver(evenIfEmpty: hadReplies && connection.isReady)
     }
 
     /// Runs `body` once the marker checks written so far are answered, unless the connection ends first. One must be unanswered.
-    func afterMarkerChecks(_ body: @escaping () -> Void) { markerWaiters.append((keyChecks.writtenMarkerCount, body)) }
+    func afterMarkerChecks(_ body: @escaping () -> Void) { markerWaiters.append(body, until: keyChecks.writtenMarkerCount) }
 
     /// Delivers the unanswered lock requests and the unverified grants as `unknown`.
     func connectionClosed(unanswered: [NodeTicket]) {
@@ -307,7 +310,7 @@ final class VotingSession: ConnectionReader {
         let isVerified = verifier.finishClockCheck(
             sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil)
         if isVerified {
-            if verifier.keyEvidence == .complete { waiters.verifiedUntil = sentAt }
+            if verifier.keyEvidence == .complete { verifiedUntil = sentAt }
         } else {
             writeVerification(checkingKeys: false, at: now)
         }
@@ -320,7 +323,7 @@ final class VotingSession: ConnectionReader {
             reply, sentAt: sentAt, at: now, votesFrom: client.quarantine.votesFrom, countsUntil: client.quarantine.countsUntil,
             replicationID: client.identity?.replicationID)
         if isVerified {
-            if verifier.keyEvidence == .complete { waiters.verifiedUntil = sentAt }
+            if verifier.keyEvidence == .complete { verifiedUntil = sentAt }
             client.rights.roleDenial = nil
             if verifier.mayHaveReplicas { client.routeWatch?.watch(connection) }
         } else {
@@ -395,27 +398,5 @@ final class VotingSession: ConnectionReader {
         }
         unansweredQueryCount += 1
         connection.writeCommands(commands, as: .query(collect))
-    }
-}
-
-/// The closures that wait for a verification of the server's clock and role, oldest first.
-private struct VerificationWaiters {
-    /// Clock and role are verified for all votes that the server cast before this instant.
-    var verifiedUntil = Instant.distantPast
-    private var waiters: [(since: Instant, body: () -> Void)] = []
-
-    var isEmpty: Bool { waiters.isEmpty }
-
-    mutating func append(_ body: @escaping () -> Void, at now: Instant) {
-        waiters.append((since: now, body: body))
-    }
-
-    /// Forgets all closures, because their votes can't be verified.
-    mutating func removeAll() { waiters = [] }
-
-    /// Removes and returns the oldest closure, if a verification that began no earlier than its wait is complete.
-    mutating func popVerified() -> (() -> Void)? {
-        guard let oldest = waiters.first, oldest.since <= verifiedUntil else { return nil }
-        return waiters.removeFirst().body
     }
 }
