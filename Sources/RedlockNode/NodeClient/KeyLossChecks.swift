@@ -8,7 +8,7 @@ import RedlockCore
 /// change does the connection pay for an examination.
 struct KeyLossChecks {
     /// How often the count is read from a server that isn't known to evict, in case its policy has just changed.
-    private static let countInterval = Nanoseconds.milliseconds(10)
+    private static let countInterval = Nanoseconds.milliseconds(50)
     static let countCheck = ByteBuffer(string: "*2\r\n$4\r\nINFO\r\n$5\r\nstats\r\n")
 
     /// The encoded `GET` of the marker.
