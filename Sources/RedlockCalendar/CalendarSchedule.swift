@@ -12,7 +12,8 @@ public import Redlock
 /// If a daylight saving time change skips a scheduled time, that time is postponed by the length of the gap, so 02:30
 /// becomes 03:30. If a time occurs twice, only the first occurrence counts.
 ///
-/// Schedules use the Gregorian calendar, and ignore the machine's locale and time zone.
+/// Schedules use the Gregorian calendar, and ignore the machine's locale and time zone. The rules of the schedule's time
+/// zone come from the machine's time zone data, or from Foundation if the machine lacks that zone.
 ///
 /// Creating a schedule never fails. If the schedule is invalid, `every` and ``period(containing:)`` throw an error.
 public struct CalendarSchedule: Hashable, Sendable {

@@ -19,15 +19,15 @@ extension Redlock {
     ///     that is less.
     ///   - options: The lease options. By default, the lease renews automatically. Set `maximumHold` to cancel a run
     ///     that hangs.
-    ///   - body: The closure to run. It receives the `JobRun`, but can omit the parameter. Returning normally marks the
-    ///     run as completed, so throw if you stop early.
+    ///   - body: The closure to run. It receives the `JobRun`, but can omit the parameter. The run has completed if
+    ///     the closure returns without having been cancelled, so throw if any work is left undone.
     /// - Throws: `RedlockError` with `invalidConfiguration`, for example for an unknown time zone, or with `shutDown`.
     public func every(
         _ schedule: CalendarSchedule, _ name: String, limits: JobLimits = JobLimits(), ttl: Duration? = nil,
         options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (JobRun) async throws -> Void
     ) async throws(RedlockError) {
-        let periods = JobPeriods(try ScheduledTimes(schedule, of: name))
+        let periods = try JobPeriods(schedule, of: name)
         let jobSchedule = JobSchedule(limits: limits) { periods.period(containing: $0) }
         try await runJob(name, on: jobSchedule, ttl: ttl, options: options, body: body)
     }

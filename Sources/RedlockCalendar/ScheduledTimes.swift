@@ -6,7 +6,7 @@ import Redlock
 /// **Problem.** All processes must cut time into the same periods, from whichever instant they ask. The answers of
 /// `Calendar.nextDate(after:matching:)` depend on where and in which direction it starts if a time is skipped or repeated.
 ///
-/// **Idea.** Each scheduled day has exactly one instant, which `Calendar.date(from:)` derives from the day and the time alone.
+/// **Idea.** Each scheduled day has exactly one instant, which `ZoneRules` derives from the day and the time alone.
 /// A period reaches from one such instant to the next, so periods have no gap and no overlap. Days are counted in UTC, which has
 /// no changes, and a *day* below is the UTC instant with the local date.
 ///
@@ -24,8 +24,8 @@ struct ScheduledTimes: Sendable {
     private let days: CalendarSchedule.Days
     private let hour: Int
     private let minute: Int
-    private let local: Calendar
-    private let utc = Self.gregorian(in: .gmt)
+    private let zone: ZoneRules
+    private let utc = Calendar.utc
 
     /// Validates a schedule. An error names `job`, if there is one.
     init(_ schedule: CalendarSchedule, of job: String? = nil) throws(RedlockError) {
@@ -35,7 +35,7 @@ struct ScheduledTimes: Sendable {
         else {
             throw invalid("the time of a schedule is \(Self.quoted(schedule.time)); write hours and minutes, from \"00:00\" to \"23:59\"")
         }
-        guard let zone = Self.timeZone(named: schedule.timeZone) else {
+        guard let zone = ZoneRules(named: schedule.timeZone) else {
             throw invalid(
                 """
                 the time zone \(Self.quoted(schedule.timeZone)) is unknown; \
@@ -50,7 +50,7 @@ struct ScheduledTimes: Sendable {
         days = schedule.days
         self.hour = hour
         self.minute = minute
-        local = Self.gregorian(in: zone)
+        self.zone = zone
     }
 
     /// The period that contains `date`, which must be near `supportedDates`.
@@ -72,10 +72,7 @@ struct ScheduledTimes: Sendable {
     /// The instant at which the job is due on `day`; nil if that is not a scheduled day.
     private func instant(on day: Date) -> Date? {
         guard isScheduled(day) else { return nil }
-        var components = utc.dateComponents([.year, .month, .day], from: day)
-        components.hour = hour
-        components.minute = minute
-        return local.date(from: components)
+        return zone.instant(ofLocalTime: day + TimeInterval(hour * 3_600 + minute * 60))
     }
 
     private func isScheduled(_ day: Date) -> Bool {
@@ -88,19 +85,6 @@ struct ScheduledTimes: Sendable {
             let lastDay = utc.range(of: .day, in: .month, for: day)?.last ?? number
             return utc.component(.day, from: day) == min(number, lastDay)
         }
-    }
-
-    /// Looks up a zone by its full name. Foundation alone accepts too much: it takes "BST" for Bangladesh, and any known name
-    /// with a NUL after it for UTC.
-    private static func timeZone(named name: String) -> TimeZone? {
-        guard name.wholeMatch(of: /UTC|GMT|[A-Za-z]+\/[A-Za-z0-9\/_+-]+/) != nil else { return nil }
-        return TimeZone(identifier: name)
-    }
-
-    private static func gregorian(in timeZone: TimeZone) -> Calendar {
-        var calendar = Calendar(identifier: .gregorian)
-        calendar.timeZone = timeZone
-        return calendar
     }
 
     private static func quoted(_ text: String) -> String { String(text.prefix(64)).debugDescription }
