@@ -176,8 +176,8 @@ final class LockAcquirer: Sendable {
     /// Posts `record` to its coordinator's mailbox and suspends until the lock is granted or the request has failed.
     /// Cancelling the task cancels the request.
     private func submitAndWait(_ record: LeaseRecord) async -> Result<Lease, RedlockError> {
-        let result = await withTaskCancellationHandler {
-            await record.coordinator.submitAndAwaitAnswer { .acquire(record, $0) }
+        let result = await record.coordinator.submitAndAwaitAnswer {
+            .acquire(record, $0)
         } onCancel: {
             record.coordinator.submit(.cancel(record))
         }

@@ -6,7 +6,7 @@ import Synchronization
 /// possible, that task starts at once on the caller's thread, which saves two thread switches. A `Task` handle would
 /// then be available only after the body's first suspension, which may never come. So the task registers itself here.
 final class BodyTask: Sendable {
-    /// A running task. It is valid for as long as it is registered, because it unregisters before it ends.
+    /// A running task. It is registered only inside `withUnsafeCurrentTask`, where Swift allows another task to cancel it.
     private struct Registration: @unchecked Sendable {
         let task: UnsafeCurrentTask?
     }
@@ -38,9 +38,11 @@ final class BodyTask: Sendable {
             let task = scope.start {
                 Self.start(on: executor, isCalledByActor: callerActor != nil) {
                     scope.bodyWillBegin()
-                    self.register()
-                    defer { self.registration.withLock { $0 = Registration(task: nil) } }
-                    return Output(value: try await body(scope.lease))
+                    return try await withUnsafeCurrentTask { task in
+                        self.register(Registration(task: task))
+                        defer { self.registration.withLock { $0 = Registration(task: nil) } }
+                        return Output(value: try await body(scope.lease))
+                    }
                 }
             }
             return try await task.value.value
@@ -49,12 +51,9 @@ final class BodyTask: Sendable {
         }
     }
 
-    private func register() {
-        withUnsafeCurrentTask { task in
-            let running = Registration(task: task)
-            registration.withLock { $0 = running }
-            if isCancelled.load(ordering: .sequentiallyConsistent) { task?.cancel() }
-        }
+    private func register(_ running: Registration) {
+        registration.withLock { $0 = running }
+        if isCancelled.load(ordering: .sequentiallyConsistent) { running.task?.cancel() }
     }
 
     /// Starts a task, on the caller's thread if that belongs to the global executor anyway.
