@@ -1,7 +1,7 @@
-import Redlock
 import TestSupport
 import Testing
 
+@testable import Redlock
 @testable import RedlockCLI
 
 @Suite("The periods of --once-per", .takesTurns)
@@ -84,5 +84,31 @@ struct CronPeriodTests {
         ] as [(Int?, String?, String)])
     func refusals(seconds: Int?, time: String?, hint: String) {
         #expect(performing: { try CronPeriod(oncePer: seconds.map { .seconds($0) }, at: time) }, throws: { "\($0)".contains(hint) })
+    }
+
+    @Test(
+        "without --at, the cooldown lasts at least half a period",
+        arguments: [(0, nil, 57), (56, nil, 30), (56, "00:00", 1)] as [(Int, String?, Int)])
+    func withoutStart(minute: Int, start: String?, blocked: Int) throws {
+        let period = try #require(try CronPeriod(oncePer: Self.minutes(1), at: start))
+        #expect(period.cooldown(at: Self.someMidnight + .seconds(minute * 60)) { _ in .zero } == .seconds(blocked * 60))
+    }
+
+    /// The hours, counted from midnight, at which a nightly line for 02:00 skips its job because of one completed run.
+    private func skips(among hours: [Double], began: Double, periodEnd: Double, cronPeriod: Int?) throws -> [Double] {
+        let period = try #require(try CronPeriod(oncePer: Self.minutes(24), at: "02:00"))
+        func time(_ hour: Double) -> Duration { Self.someMidnight + .seconds(hour * 3_600) }
+        let run = CronRun.Completion(
+            beganAtMs: time(began).milliseconds, periodEndMs: time(periodEnd).milliseconds,
+            cronPeriodMs: cronPeriod.map { Int64($0) * 3_600_000 })
+        return hours.filter { period.isSatisfied(by: run, at: time($0)) { _ in .zero } }
+    }
+
+    @Test("a completed run makes a start needless for as long as its cooldown would, or its period of `every` lasts")
+    func completedRuns() throws {
+        #expect(try skips(among: [2.1, 14, 24.7, 24.8, 26], began: 2, periodEnd: 26, cronPeriod: 24) == [2.1, 14, 24.7])
+        #expect(try skips(among: [2], began: 1, periodEnd: 2, cronPeriod: 1).isEmpty, "the job used to be hourly")
+        #expect(try skips(among: [2, 22, 23.5, 26], began: 0, periodEnd: 24, cronPeriod: nil) == [2, 22])
+        #expect(try skips(among: [1.5, 2], began: 1, periodEnd: 2, cronPeriod: nil) == [1.5])
     }
 }

@@ -97,6 +97,45 @@ extension EndToEnd {
             }
         }
 
+        /// A line whose daily period has just begun.
+        private func dailyLine(_ command: String...) -> [String] {
+            let minute = Int(Date().timeIntervalSince1970) / 60 % 1_440
+            return ["run", "x", "--try", "--once-per", "24h", "--at", String(format: "%02d:%02d", minute / 60, minute % 60), "--"] + command
+        }
+
+        @Test("skips a completed job whose cooldown is lost, until a forced release", arguments: [true, false])
+        func completedRecord(losesCooldown: Bool) async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables["TZ"] = "UTC"
+                let line = dailyLine("echo", "ran")
+                for _ in 0..<2 {
+                    #expect(try await program.start(line).end.output == "ran\n")
+                    if losesCooldown {
+                        #expect(try await server.cli("DEL", "x") == "1")
+                        let late = try await program.start(line).end
+                        #expect(
+                            late.status == 75 && late.output.isEmpty && late.errors.contains("has completed for this period"), "\(late)")
+                    }
+                    let release = try await program("release", "x", "--force", "--yes")
+                    #expect(release.status == 0 && release.output.contains("--once-per") == losesCooldown, "\(release)")
+                }
+            }
+        }
+
+        @Test("records a job that exits with 0 after a signal as failed, so that a late machine can repeat it")
+        func interruptedJob() async throws {
+            try await withRedisServer { server in
+                let program = Program(trusting: [server.url])
+                let script = "trap 'exit 0' TERM; " + Holder.started("while :; do sleep 0.01; done")
+                let holder = try await Holder(program, "-n", "--once-per", "1h", script: script)
+                defer { holder.remove() }
+                holder.process.signal(SIGTERM)
+                #expect(await holder.process.end.status == 0)
+                #expect(try await server.cli("GET", "redlock.job:x").contains(" failed "))
+            }
+        }
+
         /// The options of the crontab line for `job` in the manual, without `--config` and the command.
         private func optionsInManual(for job: String) throws -> [String] {
             let manual = try MarkdownArticle("Cron.md").text
@@ -301,7 +340,7 @@ extension EndToEnd {
                     #expect(try await program.shell("echo 'echo rows' >~/dump.sh; chmod +x ~/dump.sh; \(line)").status == 0)
                     try await server.perform("SET", "backup", "another holder", "EX", "600")
                     #expect(try await program.shell(line).status == 75)
-                    try await server.perform("DEL", "backup")
+                    #expect(try await program("release", "backup", "--force", "--yes").status == 0)
                     #expect(try await program.shell("echo 'exit 3' >~/dump.sh; \(line)").status == 3)
                     #expect(try await program.shell("cat ~/backup.sql").output == "rows\n")
                 }

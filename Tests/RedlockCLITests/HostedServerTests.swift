@@ -75,7 +75,7 @@ extension EndToEnd {
                 configuration.quarantinesRestartedNodes = false
                 let redlock = try Redlock(configuration: configuration, logger: log.logger)
                 for _ in 0..<2 {
-                    await (try await redlock.acquire("x", ttl: .seconds(30), waiting: .seconds(60))).release()
+                    await (try await redlock.acquire("x", ttl: .seconds(30), waiting: .seconds(60), options: .manual)).release()
                     try await server.perform("CLIENT", "KILL", "TYPE", "normal")
                 }
                 try await eventually("the last warning is logged") { log.count("quarantine is off") > 0 }

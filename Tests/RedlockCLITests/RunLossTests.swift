@@ -114,7 +114,7 @@ extension EndToEnd {
             }
         }
 
-        @Test("a loss that only the release shows gets a warning, and the status stays the command's")
+        @Test("a loss that only the release shows replaces the command's status")
         func lossAtRelease() async throws {
             try await withRedisFleet(1) { fleet in
                 let script = "trap 'exit 3' USR1; " + Holder.started("while :; do sleep 0.01; done")
@@ -123,7 +123,7 @@ extension EndToEnd {
                 #expect(try await fleet[0].cli("FLUSHDB") == "OK")
                 holder.process.signal(SIGUSR1)
                 let end = await holder.process.end
-                #expect(end.status == 3 && end.errors.contains("was gone before the command ended"), "\(end)")
+                #expect(end.status == 70 && end.errors.contains("was gone before the command ended"), "\(end)")
             }
         }
 

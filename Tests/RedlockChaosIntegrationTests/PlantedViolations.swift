@@ -38,6 +38,7 @@ enum PlantedViolations {
             [old, old.twin]
         case ("continuity", .granted(let until, _)): [old, old.as(.extended(validUntil: until - .milliseconds(1)))]
         case ("loss told", .mustStop), ("loss told", .released), ("loss told", .lost): []
+        case ("outcomes are true", .granted): [old, old.as(.mustStop)]
         case ("no orphan key", .keysSearched): [old.as(.left(node: 1, token: 1)), old]
         case ("protected resource", .read): [old.as(.read(value: 0))]
         case ("outage follows the nodes", .reportsReady): [old.as(.reportsOutage)]

@@ -24,7 +24,7 @@ struct ClockStepTests {
             let set = try await fleet.servers[2].cli("TIME")
             let right = try await fleet.servers[1].cli("TIME")
             #expect(try #require(Int(set.prefix(10))) > #require(Int(right.prefix(10))) + 3000, "the clock was not set at all")
-            let other = try await redlock.tryAcquire("r", ttl: .seconds(5))
+            let other = try await redlock.tryAcquire("r", ttl: .seconds(5), options: .manual)
             #expect(other == nil)
             // The client soon notices it, and stores the lost key again.
             try await eventually("warned") { log.lines.contains { $0.contains("the clock of a node was set") } }
@@ -53,7 +53,7 @@ struct ClockStepTests {
                 }
                 try clock.set([0], milliseconds: 61_000)
                 try await withRedlock(fleet.urls) { theirs in
-                    let other = try await theirs.acquire("r", ttl: .seconds(5), waiting: .seconds(20))
+                    let other = try await theirs.acquire("r", ttl: .seconds(5), waiting: .seconds(20), options: .manual)
                     #expect(other.fencingToken > lease.fencingToken)
                     #expect(await lease.waitForLoss() == .refused)
                     #expect(!lease.isValid)
@@ -68,10 +68,12 @@ struct ClockStepTests {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(variables: clock.variables(0)), .init(variables: clock.variables(0))]) { fleet in
             try await withRedlock(fleet.urls) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
                 try await spread(lease, in: fleet)
                 try clock.set([0], milliseconds: 61_000)
-                await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(1)) }
+                await #expect(throws: RedlockError.self) {
+                    try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(1), options: .manual)
+                }
                 #expect(await lease.waitForLoss() == .refused)
                 try await eventually("it knows why") { redlock.outage?.message.contains("are paused") == true }
                 let message = try #require(redlock.outage?.message)
@@ -98,7 +100,7 @@ struct ClockStepTests {
                     try await fleet.servers[0].cli("EXISTS", "r") == "0"
                 }
                 try await withRedlock(fleet.urls) { theirs in
-                    let other = try await theirs.acquire("r", ttl: .seconds(4), waiting: .seconds(20))
+                    let other = try await theirs.acquire("r", ttl: .seconds(4), waiting: .seconds(20), options: .manual)
                     #expect(!lease.isValid)
                     await other.release()
                 }
@@ -115,7 +117,7 @@ struct ClockStepTests {
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
             // Until they have gained more than the ttl.
             for _ in 0..<10 {
-                await (try await redlock.acquire("r", ttl: .milliseconds(300), waiting: .seconds(20))).release()
+                await (try await redlock.acquire("r", ttl: .milliseconds(300), waiting: .seconds(20), options: .manual)).release()
                 try await Task.sleep(for: .milliseconds(400))
             }
             #expect(!log.lines.contains { $0.contains("clock") }, "\(log.lines)")
@@ -127,13 +129,13 @@ struct ClockStepTests {
         let clock = try await NodeClocks(nodes: 1)
         try await withRedisFleet([.init(), .init(variables: clock.variables(0)), .init(variables: clock.variables(0))]) { fleet in
             try await withRedlock(fleet.urls) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(30))
+                let lease = try await redlock.acquire("r", ttl: .seconds(30), options: .manual)
                 try await spread(lease, in: fleet)
                 try clock.set([0], milliseconds: 60_000)
                 try await eventually("it knows") { redlock.outage?.message.contains("set forward") == true }
                 try clock.set([0])
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.acquire("other", ttl: .seconds(5), waiting: .seconds(3))
+                    try await redlock.acquire("other", ttl: .seconds(5), waiting: .seconds(3), options: .manual)
                 }
                 #expect(error?.code == .unreachable)
                 await lease.release()
@@ -149,7 +151,7 @@ struct ClockStepTests {
                 let lease = try await redlock.acquire("r", ttl: .seconds(2), waiting: .seconds(20), options: .manual)
                 try await spread(lease, in: fleet)
                 try clock.set([0], milliseconds: 300)
-                let next = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20))
+                let next = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20), options: .manual)
                 #expect(!lease.isValid)
                 await next.release()
                 await (try await redlock.acquire("free", waiting: .seconds(20))).release()
@@ -165,14 +167,16 @@ struct ClockStepTests {
             try clock.set([0], milliseconds: -3_600_000)
             try await withRedlock(fleet.urls, configure) { first in
                 try await withRedlock(fleet.urls, configure) { early in
-                    let error = await #expect(throws: RedlockError.self) { try await early.tryAcquire("r", ttl: .seconds(1)) }
+                    let error = await #expect(throws: RedlockError.self) {
+                        try await early.tryAcquire("r", ttl: .seconds(1), options: .manual)
+                    }
                     #expect(error?.code == .unreachable)
                 }
-                await (try await first.acquire("r", ttl: .seconds(3), waiting: .seconds(60))).release()
+                await (try await first.acquire("r", ttl: .seconds(3), waiting: .seconds(60), options: .manual)).release()
             }
             // The first may have been a command that ended at once.
             try await withRedlock(fleet.urls, configure) { late in
-                let lease = try await late.tryAcquire("r", ttl: .seconds(3))
+                let lease = try await late.tryAcquire("r", ttl: .seconds(3), options: .manual)
                 #expect(lease != nil)
                 await lease?.release()
             }
@@ -184,7 +188,7 @@ struct ClockStepTests {
         let configure: (inout RedlockConfiguration) -> Void = { $0.quarantinesRestartedNodes = true }
         try await withRedisFleet(Array(repeating: RedisServer.Options(variables: clock.variables(0)), count: 3)) { fleet in
             try await withRedlock(fleet.urls, configure) { first in
-                let error = await #expect(throws: RedlockError.self) { try await first.tryAcquire("r", ttl: .seconds(5)) }
+                let error = await #expect(throws: RedlockError.self) { try await first.tryAcquire("r", ttl: .seconds(5), options: .manual) }
                 #expect(error?.code == .unreachable)
                 for server in fleet.servers {
                     try await eventually("its clock was read", every: .milliseconds(50)) { try await readings(of: server) > 0 }
@@ -194,7 +198,9 @@ struct ClockStepTests {
                     try await fleet.holders(of: "redlock.admitted") == 3
                 }
                 try await withRedlock(fleet.urls, configure) { late in
-                    let error = await #expect(throws: RedlockError.self) { try await late.tryAcquire("r", ttl: .seconds(5)) }
+                    let error = await #expect(throws: RedlockError.self) {
+                        try await late.tryAcquire("r", ttl: .seconds(5), options: .manual)
+                    }
                     #expect(error?.code == .unreachable)
                 }
             }

@@ -28,7 +28,7 @@ import Testing
     /// The reason why the node cannot be used, as the error of a caller has it.
     private func reason(_ redlock: Redlock) async throws -> String? {
         do throws(RedlockError) {
-            guard let lease = try await redlock.tryAcquire("r", ttl: .seconds(10)) else { return "the lock is taken" }
+            guard let lease = try await redlock.tryAcquire("r", ttl: .seconds(10), options: .manual) else { return "the lock is taken" }
             await lease.release()
             return nil
         } catch { return error.nodes.first?.reason ?? error.message }

@@ -19,7 +19,7 @@ import Testing
             try await eventually("earlier clients are gone") { try await !server.cli("CLIENT", "LIST").contains(/name=(redlock|first);/) }
         }
         return try await withRedlock(fleet.urls, { $0.connection.clientName = "first" }) { first in
-            try await first.acquire("a", ttl: .seconds(5)).release()
+            try await first.acquire("a", ttl: .seconds(5), options: .manual).release()
             try await eventually("the first is connected to all") {
                 var count = 0
                 for server in fleet.servers where try await server.cli("CLIENT", "LIST").contains("name=first;") { count += 1 }
@@ -29,7 +29,7 @@ import Testing
             var configuration = RedlockConfiguration.test(fleet.servers.map { "redis://\(user)127.0.0.1:\($0.port)" })
             change(&configuration)
             let second = try Redlock(configuration: configuration, logger: log.logger)
-            for _ in 0..<3 { try await second.acquire("a", ttl: .seconds(5)).release() }
+            for _ in 0..<3 { try await second.acquire("a", ttl: .seconds(5), options: .manual).release() }
             try await eventually("\(expected) warnings") { log.lines.count { $0.contains("other settings") } >= expected }
             await second.shutdown()
             return log.lines.filter { $0.contains("other settings") }
@@ -48,7 +48,7 @@ import Testing
     @Test func `other addresses of the same servers are no cause for a warning`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls, { $0.connection.clientName = "first" }) { first in
-                try await first.acquire("a", ttl: .seconds(5)).release()
+                try await first.acquire("a", ttl: .seconds(5), options: .manual).release()
                 for server in fleet.servers {
                     try await eventually("the first is connected") { try await server.cli("CLIENT", "LIST").contains("name=first;") }
                 }
@@ -56,7 +56,7 @@ import Testing
                 var configuration = RedlockConfiguration.test(fleet.servers.map { "redis+unix://\($0.unixSocketPath)" })
                 configuration.connection.timeout = .seconds(30)
                 let second = try Redlock(configuration: configuration, logger: log.logger)
-                try await second.acquire("a", ttl: .seconds(5)).release()
+                try await second.acquire("a", ttl: .seconds(5), options: .manual).release()
                 try await eventually("the census") { log.lines.contains { $0.contains("another client") } }
                 await second.shutdown()
                 let lines = log.lines.filter { $0.contains("another client") }
@@ -66,7 +66,9 @@ import Testing
     }
 
     private func refusal(of redlock: Redlock) async throws -> String {
-        let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("billing", ttl: .seconds(30)) }
+        let error = await #expect(throws: RedlockError.self) {
+            try await redlock.tryAcquire("billing", ttl: .seconds(30), options: .manual)
+        }
         #expect(error?.code == .unreachable)
         return error?.message ?? ""
     }
@@ -82,7 +84,7 @@ import Testing
                     try await fleet[2].perform("ACL", "SETUSER", "blind", "on", ">pw", "~*", "&*", "+@all", "-client|list")
                     let blind = "redis://blind:pw@127.0.0.1:\(fleet[2].port)"
                     try await withRedlock([blind], { $0.connection.clientName = "one" }) { one in
-                        let lease = try await one.acquire("billing", ttl: .seconds(30))
+                        let lease = try await one.acquire("billing", ttl: .seconds(30), options: .manual)
                         await proxy.links[0][2].begin(0, LinkCondition(delay: .milliseconds(100)))
                         // A census is recent enough for a second.
                         try await Task.sleep(for: .milliseconds(1_100))
@@ -94,12 +96,12 @@ import Testing
                         _ = try await three.status(of: "billing")
                         await lease.release()
                     }
-                    try await three.acquire("billing", ttl: .seconds(30), waiting: .seconds(60)).release()
+                    try await three.acquire("billing", ttl: .seconds(30), waiting: .seconds(60), options: .manual).release()
                     #expect(try await fleet[2].cli("CLIENT", "LIST").contains("nodes3-"))
 
                     try await withRedlock([fleet[1].url], { $0.lanes = 2 }) { late in
                         #expect(try await refusal(of: late).contains("lists 3 nodes instead of 1"))
-                        try await three.acquire("other", ttl: .seconds(30)).release()
+                        try await three.acquire("other", ttl: .seconds(30), options: .manual).release()
                     }
                 }
             }
@@ -129,7 +131,7 @@ import Testing
     func `a client finds a conflict on a crowded server, although it cannot take a turn at first`(obstacle: String) async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls) { three in
-                try await three.acquire("a", ttl: .seconds(5)).release()
+                try await three.acquire("a", ttl: .seconds(5), options: .manual).release()
                 try await eventually("it is connected") { try await fleet[0].cli("CLIENT", "LIST").contains("nodes3-") }
                 try await withCrowd(on: fleet[0], after: obstacle) { one, log in
                     _ = try await refusal(of: one)
@@ -142,7 +144,7 @@ import Testing
     @Test func `a client that gets no turn acquires locks all the same`() async throws {
         try await withRedisServer { server in
             try await withCrowd(on: server, after: "SET redlock.probe:census0 1") { redlock, _ in
-                try await redlock.acquire("a", ttl: .seconds(5)).release()
+                try await redlock.acquire("a", ttl: .seconds(5), options: .manual).release()
             }
         }
     }
@@ -155,7 +157,7 @@ import Testing
             let log = RecordedLog(from: .notice)
             let short = try Redlock(configuration: configuration, logger: log.logger)
             try await ending(with: { await short.shutdown() }) {
-                try await short.acquire("a", ttl: .seconds(1)).release()
+                try await short.acquire("a", ttl: .seconds(1), options: .manual).release()
                 try await withRedlock([server.url], { ($0.maxTTL, $0.connection.clientName) = (.seconds(600), "long") }) { _ in
                     try await eventually("a routine census") { log.lines.contains { $0.contains("long@127.0.0.1 has a larger maxTTL") } }
                 }

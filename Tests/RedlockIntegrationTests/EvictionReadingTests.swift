@@ -11,7 +11,7 @@ import Testing
         let settings = ["maxmemory 100mb", "maxmemory-policy \(policy)", "slowlog-log-slower-than 0", "slowlog-max-len 10000"]
         try await withRedisServer(.init(extra: settings)) { server in
             try await withRedlock([server.url], { $0.attemptTimeout = .seconds(10) }) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
                 let elapsed = try await ContinuousClock().measure {
                     for _ in 0..<100 { try await lease.extend() }
                 }

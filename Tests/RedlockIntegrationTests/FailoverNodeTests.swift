@@ -61,11 +61,11 @@ import Testing
         try await FailoverDeployment.with(kind) { node in
             try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in
                 try await node.admit()
-                let lease = try await mine.acquire("r", ttl: .seconds(5))
+                let lease = try await mine.acquire("r", ttl: .seconds(5), options: .manual)
                 // As if the lock and its counter had not been replicated.
                 try await node.primary().perform("DEL", "\(node.prefix)r", "redlock.fence:\(node.prefix)r")
                 try await node.crash()
-                let next = try await theirs.acquire("r", ttl: .seconds(5))
+                let next = try await theirs.acquire("r", ttl: .seconds(5), options: .manual)
                 #expect(!lease.isValid && next.fencingToken > lease.fencingToken)
                 await next.release()
                 await lease.release()
@@ -78,12 +78,12 @@ import Testing
             let node = FailoverDeployment(cluster)
             try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in
                 try await node.admit()
-                let lease = try await mine.acquire("r", ttl: .seconds(5))
+                let lease = try await mine.acquire("r", ttl: .seconds(5), options: .manual)
                 let migration = try await cluster.beginMoving(slot: ClusterSlots.slot(of: "redlock".utf8))
                 try await migration.move(["{redlock}r"])
                 try await outage(of: theirs, says: "moving the locks' hash slot")
                 try await migration.finish()
-                let next = try await theirs.acquire("r", ttl: .seconds(5))
+                let next = try await theirs.acquire("r", ttl: .seconds(5), options: .manual)
                 #expect(!lease.isValid && next.fencingToken > lease.fencingToken)
                 #expect(try await migration.target.cli("EXISTS", "{redlock}r") == "1")
                 await next.release()

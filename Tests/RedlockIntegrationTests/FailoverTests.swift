@@ -33,7 +33,7 @@ import Testing
                 try await withRedlock(fleet.urls, change) { theirs in
                     let lease = try await mine.acquire("r", ttl: .seconds(3), waiting: .seconds(50), options: .extending)
                     for server in fleet.servers.prefix(2) { try await server.wipe() }
-                    let next = try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(60))
+                    let next = try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(60), options: .manual)
                     #expect(!lease.isValid && next.fencingToken > lease.fencingToken)
                     await next.release()
                 }

@@ -13,7 +13,7 @@ import Testing
             var tokens: [UInt64] = []
             for round in 0..<6 {
                 try await withRedlock(fleet.urls) { redlock in
-                    let lease = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20))
+                    let lease = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20), options: .manual)
                     let token = lease.fencingToken
                     try await lease.extend()
                     #expect(lease.fencingToken == token)
@@ -34,12 +34,12 @@ import Testing
             try await withRedlock(fleet.urls) { redlock in
                 // Any nodes can make the quorum. Once the node that is ahead belongs to it, no node stays behind.
                 await fleet.servers[2].kill()
-                let first = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20))
+                let first = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20), options: .manual)
                 #expect(first.fencingToken == ahead + 1)
                 for index in 0..<2 { #expect(try await fleet.servers[index].cli("GET", "redlock.fence:r") == "\(ahead + 1)") }
                 #expect(redlock.statistics.raised == 1 && redlock.statistics.granted == 1)
                 await first.release()
-                let second = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20))
+                let second = try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(20), options: .manual)
                 #expect(second.fencingToken == ahead + 2)
                 // Now both propose the same, so one round is enough.
                 #expect(redlock.statistics.raised == 1 && redlock.statistics.granted == 2)
@@ -60,7 +60,8 @@ import Testing
                         for (index, server) in fleet.servers.enumerated() {
                             try await server.perform("SET", "redlock.fence:r", "\(base + UInt64((index + round) % 3) * 100)")
                         }
-                        let lease = try await [one, other][round % 2].acquire("r", ttl: .seconds(10), waiting: .seconds(20))
+                        let lease = try await [one, other][round % 2].acquire(
+                            "r", ttl: .seconds(10), waiting: .seconds(20), options: .manual)
                         #expect(lease.fencingToken > last)
                         // Of three different counters a quorum sees at least the middle one.
                         #expect(lease.fencingToken > base + 100)
@@ -91,7 +92,7 @@ import Testing
                 in: ClientEnvironment(
                     now: { BootClock.now() + Nanoseconds(passed.load(ordering: .relaxed)) }, wallClock: real.wallClock,
                     entropy: real.entropy, transport: real.transport))
-            let lease = try await redlock.acquire("r", ttl: .seconds(3600))
+            let lease = try await redlock.acquire("r", ttl: .seconds(3600), options: .manual)
             try await spread(lease, in: fleet)
             try await fleet[0].perform("PEXPIRE", "redlock.fence:r", "1000000")
             func left() async throws -> Int { Int(try await fleet[0].cli("PTTL", "redlock.fence:r")) ?? 0 }

@@ -35,7 +35,7 @@ import Testing
             let node = FailoverDeployment(group, behind: proxy.links[0][0])
             try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
                 try await node.admit()
-                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL, options: .manual)
                 // A client that has not read the admission yet would give the primary's pause as the obstacle.
                 try await eventually("both clients know of the admission") { theirs.outage == nil }
                 try await eventually("both clients have their standing connection") {
@@ -107,7 +107,7 @@ import Testing
             try await group[0].perform("SET", "replicated", "1")
             try await eventually("the replica has all data") { try await group[1].cli("EXISTS", "replicated") == "1" }
             await stream.links[0][0].begin(1, .partitioned)
-            let lease = try await theirs.acquire("lost", ttl: Self.maxTTL)
+            let lease = try await theirs.acquire("lost", ttl: Self.maxTTL, options: .manual)
             try await group[0].replicate(group[1])
             try await group[0].waitUntilSynced(with: group[1])
             if resetsStatistics { try await group[0].perform("CONFIG", "RESETSTAT") }
@@ -158,7 +158,7 @@ import Testing
             let slot = ClusterSlots.slot(of: node.prefix.utf8)
             try await withClients([node.url], maxTTL: Self.maxTTL) { mine, theirs in
                 try await node.admit()
-                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL, options: .manual)
                 try await theirs.withLock("free") {}
                 let former = try await cluster.owner(ofSlot: slot)
                 if isMigrating { try await cluster.beginMoving(slot: slot).move(["{redlock}held"]) }
@@ -177,7 +177,7 @@ import Testing
             let slot = ClusterSlots.slot(of: node.prefix.utf8)
             try await withClients([node.url], maxTTL: Self.maxTTL) { mine, _ in
                 try await node.admit()
-                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL, options: .manual)
                 let owner = try await cluster.owner(ofSlot: slot)
                 // A slot without an owner takes the Cluster down, as a failed shard does.
                 let otherSlot = String(slot + 1)
@@ -205,7 +205,7 @@ import Testing
                         crash: {})
                     try await node.admit()
                 }
-                let lease = try await mine.acquire("held", ttl: Self.maxTTL)
+                let lease = try await mine.acquire("held", ttl: Self.maxTTL, options: .manual)
                 for voter in voters {
                     let owner = try await cluster.owner(ofSlot: voter.slot)
                     try await eventually("each voter has the key") {

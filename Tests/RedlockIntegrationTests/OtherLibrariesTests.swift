@@ -14,12 +14,12 @@ import Testing
             try await withRedlock(fleet.urls, { $0.keyPrefix = keyPrefix }) { redlock in
                 let python = try await PythonPeer(module, servers: fleet.servers)
                 #expect(try await python.take("r") == "taken")
-                let refused = try await redlock.tryAcquire("r", ttl: .seconds(30))
+                let refused = try await redlock.tryAcquire("r", ttl: .seconds(30), options: .manual)
                 #expect(refused == nil)
                 // The rollback of our failed attempt has left Python's lock in place.
                 #expect(try await python.take("r") == "refused")
 
-                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(30)) }
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(30), options: .manual) }
                 #expect(try await python.release("r") == "released")
                 let lease = try await waiting.value
                 #expect(try await python.take("r") == "refused")

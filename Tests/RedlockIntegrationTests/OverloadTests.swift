@@ -19,7 +19,7 @@ import Testing
                 await withTaskGroup(of: Result<Lease?, any Error>.self) { group in
                     for number in 0..<requests {
                         group.addTask {
-                            do { return .success(try await redlock.tryAcquire("r\(number)", ttl: .seconds(60))) } catch {
+                            do { return .success(try await redlock.tryAcquire("r\(number)", ttl: .seconds(60), options: .manual)) } catch {
                                 return .failure(error)
                             }
                         }
@@ -48,7 +48,7 @@ import Testing
                     for number in 0..<20_000 {
                         group.addTask {
                             do throws(RedlockError) {
-                                _ = try await redlock.acquire("r\(number)", ttl: .seconds(60), waiting: .seconds(600))
+                                _ = try await redlock.acquire("r\(number)", ttl: .seconds(60), waiting: .seconds(600), options: .manual)
                                 return nil
                             } catch {
                                 return error.code

@@ -77,8 +77,8 @@ import Testing
             }
             try await withRedlock(fleet.urls, { $0.holderName = "billing" }) { redlock in
                 let pool = redlock.semaphore("pool", permits: 3)
-                let permit = try await pool.acquire(ttl: .seconds(60))
-                let reader = try await redlock.acquire("read", .shared, ttl: .seconds(60))
+                let permit = try await pool.acquire(ttl: .seconds(60), options: .manual)
+                let reader = try await redlock.acquire("read", .shared, ttl: .seconds(60), options: .manual)
                 try await redlock.withLock("ran", options: .extending(atLeast: .seconds(600))) {}
                 try await fleet[0].perform("HSET", "foreign", "a", "b")
                 let before = try await changes()

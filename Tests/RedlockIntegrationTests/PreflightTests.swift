@@ -9,7 +9,7 @@ import Testing
     /// The reasons the nodes give when too few of them are fit for a quorum.
     private func reasons(_ urls: [String]) async throws -> [String?] {
         try await withRedlock(urls) { redlock in
-            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r", ttl: .seconds(5)) }
+            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r", ttl: .seconds(5), options: .manual) }
             #expect(error?.code == .unreachable)
             return error?.nodes.map(\.reason) ?? []
         }
@@ -30,7 +30,7 @@ import Testing
             try FileManager.default.createSymbolicLink(atPath: name, withDestinationPath: fleet[0].unixSocketPath)
             defer { try? FileManager.default.removeItem(atPath: name) }
             try await withRedlock(["redis+unix://\(name)", fleet.urls[0], fleet.urls[1]]) { redlock in
-                await (try await redlock.acquire("r", ttl: .seconds(10))).release()
+                await (try await redlock.acquire("r", ttl: .seconds(10), options: .manual)).release()
                 try FileManager.default.removeItem(atPath: name)
                 try FileManager.default.createSymbolicLink(atPath: name, withDestinationPath: fleet[2].unixSocketPath)
                 // Redis and Valkey write the address of a Unix socket differently, but both give its clients the flag U.
@@ -38,7 +38,7 @@ import Testing
                     try await fleet[0].perform("CLIENT", "KILL", "ID", String(client.1))
                 }
                 try await eventually("all three servers are asked") {
-                    let lease = try await redlock.acquire("r", ttl: .seconds(10))
+                    let lease = try await redlock.acquire("r", ttl: .seconds(10), options: .manual)
                     let holders = try await fleet.holders(of: "r")
                     await lease.release()
                     return holders == 3
@@ -74,9 +74,11 @@ import Testing
             try await withRedlock([fleet.urls[2]]) { redlock in
                 let plain = try await redlock.acquire("r", ttl: .seconds(10), options: LeaseOptions(extendsItself: false, fencing: false))
                 await plain.release()
-                let fenced = try await redlock.acquire("{r}", ttl: .seconds(10))
+                let fenced = try await redlock.acquire("{r}", ttl: .seconds(10), options: .manual)
                 await fenced.release()
-                let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r", ttl: .seconds(10)) }
+                let error = await #expect(throws: RedlockError.self) {
+                    try await redlock.tryAcquire("r", ttl: .seconds(10), options: .manual)
+                }
                 #expect(error?.nodes.first?.reason?.contains("CROSSSLOT") == true, "\(error.debugDescription)")
             }
         }

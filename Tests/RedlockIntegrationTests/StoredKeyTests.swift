@@ -18,7 +18,7 @@ import Testing
                 configuration.fencing = name != nil
             }
             try await withRedlock(fleet.urls, settings) { redlock in
-                let lease = try await redlock.acquire("orders/42 ✓", ttl: .seconds(20))
+                let lease = try await redlock.acquire("orders/42 ✓", ttl: .seconds(20), options: .manual)
                 try await spread(lease, as: key, in: fleet)
                 let value = try await fleet[0].cli("GET", key)
                 #expect(
@@ -72,7 +72,7 @@ import Testing
             #expect(try await fleet[0].cli("TYPE", "hash") == "hash")
             // A foreign key that replaces a held lock ends the lease at the next extension.
             try await withRedlock(fleet.urls) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
                 for server in fleet.servers.prefix(2) { try await server.perform("SET", "r", "x", "EX", "60") }
                 #expect(await #expect(throws: RedlockError.self) { try await lease.extend() }?.code == .lost)
                 await lease.release()
@@ -87,7 +87,7 @@ import Testing
     @Test func `nodes that restart while they are asked to extend do not count, and are filled again by a later extension`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(20))
+                let lease = try await redlock.acquire("r", ttl: .seconds(20), options: .manual)
                 try await spread(lease, in: fleet)
                 let end = lease.validUntil
                 for index in 0..<2 { fleet.servers[index].pause() }
@@ -114,7 +114,7 @@ import Testing
     @Test func `a node that lost the scripts is sent them again`() async throws {
         try await withRedisServer { server in
             try await withRedlock([server.url]) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(30))
+                let lease = try await redlock.acquire("r", ttl: .seconds(30), options: .manual)
                 try await server.perform("SCRIPT", "FLUSH")
                 try await lease.extend()
                 try await server.perform("SCRIPT", "FLUSH")
@@ -129,7 +129,7 @@ import Testing
     @Test func `a release lost with a broken connection is resent on the next one`() async throws {
         try await withRedisFleet([.init(appendonly: true), .init(), .init()]) { fleet in
             try await withRedlock(fleet.urls) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
                 try await spread(lease, in: fleet)
                 // The release reaches a server that does not read it any more. The key is on its disk.
                 fleet.servers[0].pause()

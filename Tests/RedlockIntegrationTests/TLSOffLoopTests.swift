@@ -15,7 +15,7 @@ import Testing
             let file = authority.certificatePath + ".stalling"
             try FileManager.default.copyItem(atPath: authority.certificatePath, toPath: file)
             try await withRedlock(["rediss://localhost:\(server.port)?ca=\(file)"]) { redlock in
-                let lease = try await redlock.acquire("job", ttl: .seconds(60), waiting: .seconds(60))
+                let lease = try await redlock.acquire("job", ttl: .seconds(60), waiting: .seconds(60), options: .manual)
                 // Reading from a FIFO blocks for as long as a writer has it open.
                 try FileManager.default.removeItem(atPath: file)
                 try #require(mkfifo(file, 0o600) == 0)

@@ -43,7 +43,7 @@ import Testing
 
     @Test func `after a flush, a holder is told to stop although the node pauses`() async throws {
         try await withAddress { fleet, _, mine, _ in
-            let lease = try await mine.acquire("r", ttl: .seconds(60))
+            let lease = try await mine.acquire("r", ttl: .seconds(60), options: .manual)
             try await fleet[0].perform("FLUSHALL")
             try await outage(of: mine, says: "paused")
             await #expect(throws: RedlockError.self) { try await lease.extend() }
@@ -54,7 +54,7 @@ import Testing
 
     @Test(.long) func `a holder survives the deletion of the marker alone`() async throws {
         try await withAddress { fleet, _, mine, _ in
-            let lease = try await mine.acquire("r", ttl: .seconds(60))
+            let lease = try await mine.acquire("r", ttl: .seconds(60), options: .manual)
             try await fleet[0].perform("DEL", Self.markerKey)
             try await outage(of: mine, says: "paused")
             try await extendSoon(lease)
@@ -64,7 +64,7 @@ import Testing
 
     @Test(.long) func `a holder survives a failover to a server that is full and lacks its key`() async throws {
         try await withAddress { fleet, link, mine, _ in
-            let lease = try await mine.acquire("r", ttl: .seconds(60))
+            let lease = try await mine.acquire("r", ttl: .seconds(60), options: .manual)
             try await fleet[1].perform("CONFIG", "SET", "maxmemory", "1")
             await link.divert(to: fleet[1].port)
             // The clients know an earlier term, so the empty server does not pass for a new node.
@@ -77,8 +77,8 @@ import Testing
 
     @Test(.long) func `a holder outlasts a released key that the new primary still has`() async throws {
         try await withAddress { fleet, link, mine, _ in
-            let lease = try await mine.acquire("r", ttl: .seconds(60))
-            let probe = try await mine.acquire("probe", ttl: .seconds(60))
+            let lease = try await mine.acquire("r", ttl: .seconds(60), options: .manual)
+            let probe = try await mine.acquire("probe", ttl: .seconds(60), options: .manual)
             try await fleet[1].perform("SET", "r", String(repeating: "0", count: 32), "PX", "600000")
             await link.divert(to: fleet[1].port)
             _ = try await marker(on: fleet[1])

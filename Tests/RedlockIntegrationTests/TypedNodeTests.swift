@@ -8,7 +8,7 @@ import Testing
 @Suite(.takesTurns, .timeLimit(.minutes(2))) struct TypedNodeTests {
     private func expectLock(on node: RedlockConfiguration.Node, _ server: RedisServer, database: String = "0") async throws {
         try await withRedlock([], { $0.nodes = [node] }) { redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(10))
+            let lease = try await redlock.acquire("r", ttl: .seconds(10), options: .manual)
             #expect(try await server.cli("EVAL", "redis.call('SELECT', \(database)) return redis.call('EXISTS', 'r')", "0") == "1")
             await lease.release()
         }

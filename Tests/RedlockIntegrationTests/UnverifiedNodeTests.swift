@@ -11,7 +11,7 @@ import Testing
             let log = RecordedLog(from: .warning)
             let configuration = RedlockConfiguration.test(["rediss://localhost:\(server.port)#insecure"])
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
-            await (try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))).release()
+            await (try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60), options: .manual)).release()
             try await eventually("the warning is logged") { log.lines.contains { $0.contains("without verifying its certificate") } }
             await redlock.shutdown()
         }

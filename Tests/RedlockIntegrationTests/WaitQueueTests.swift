@@ -52,7 +52,7 @@ import Testing
                 return try Redlock(configuration: configuration)
             }
             let order = Order()
-            let first = try await clients[0].acquire("r", ttl: .seconds(30))
+            let first = try await clients[0].acquire("r", ttl: .seconds(30), options: .manual)
             try await spread(first, in: fleet)
             var waiting: [Task<Void, any Error>] = []
             for (index, name) in [(1, "b"), (2, "c"), (3, "d")] {
@@ -60,7 +60,7 @@ import Testing
                 waiting.append(
                     Task {
                         // With this TTL, an entry in the queue is renewed so early that it outlasts a stall.
-                        let lease = try await client.acquire("r", ttl: .seconds(10), waiting: .seconds(60))
+                        let lease = try await client.acquire("r", ttl: .seconds(10), waiting: .seconds(60), options: .manual)
                         order.note(name)
                         await lease.release()
                     })
@@ -82,12 +82,12 @@ import Testing
     @Test func `tasks of one client queue locally, and only the first enqueues at the nodes`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls, { $0.holderName = "one" }) { redlock in
-                let first = try await redlock.acquire("r", ttl: .seconds(30))
+                let first = try await redlock.acquire("r", ttl: .seconds(30), options: .manual)
                 let order = Order()
                 let executor = InTurn()
                 func ask(_ number: Int) -> Task<Void, any Error> {
                     Task(executorPreference: executor) {
-                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60))
+                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(60), options: .manual)
                         order.note("\(number)")
                         await lease.release()
                     }
@@ -115,7 +115,7 @@ import Testing
                 let executor = InTurn()
                 let waiting = (0..<10_000).map { number in
                     Task(executorPreference: executor) {
-                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(100))
+                        let lease = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(100), options: .manual)
                         order.note("\(number)")
                         await lease.release()
                     }
@@ -151,16 +151,16 @@ import Testing
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls, { $0.holderName = "impatient" }) { impatient in
                 try await withRedlock(fleet.urls, { $0.holderName = "patient" }) { patient in
-                    let first = try await patient.acquire("r", ttl: .seconds(30))
+                    let first = try await patient.acquire("r", ttl: .seconds(30), options: .manual)
                     try await spread(first, in: fleet)
-                    let cancelled = Task { try await impatient.acquire("r", ttl: .seconds(30), waiting: .seconds(60)) }
+                    let cancelled = Task { try await impatient.acquire("r", ttl: .seconds(30), waiting: .seconds(60), options: .manual) }
                     try await expect(["impatient"], in: fleet)
-                    let served = Task { try await patient.acquire("r", ttl: .seconds(30), waiting: .seconds(60)) }
+                    let served = Task { try await patient.acquire("r", ttl: .seconds(30), waiting: .seconds(60), options: .manual) }
                     try await expect(["impatient", "patient"], in: fleet)
                     cancelled.cancel()
                     try await expect(["patient"], in: fleet)
                     let error = await #expect(throws: RedlockError.self) {
-                        try await impatient.acquire("r", ttl: .seconds(30), waiting: .milliseconds(300))
+                        try await impatient.acquire("r", ttl: .seconds(30), waiting: .milliseconds(300), options: .manual)
                     }
                     #expect(error?.code == .contended)
                     try await expect(["patient"], in: fleet)
@@ -175,7 +175,7 @@ import Testing
         try await withRedisFleet(1, .init(extra: ["slowlog-log-slower-than 0", "slowlog-max-len 10000"])) { fleet in
             // On a busy machine, an attempt must not be given up and made again.
             try await withRedlock(fleet.urls, { $0.attemptTimeout = .seconds(30) }) { redlock in
-                for _ in 0..<3 { await (try await redlock.acquire("r", ttl: .seconds(60))).release() }
+                for _ in 0..<3 { await (try await redlock.acquire("r", ttl: .seconds(60), options: .manual)).release() }
                 let commands = try await fleet[0].cli("INFO", "commandstats")
                 #expect(!commands.contains("cmdstat_subscribe") && !commands.contains("cmdstat_z"), "\(commands)")
                 // Each heartbeat runs a script too.
@@ -191,10 +191,10 @@ import Testing
     func `a client still waits for locks without an ACL permission that the wait queue needs`(permissions: [String]) async throws {
         try await withRedisServer(without(permissions)) { server in
             try await withRedlock([server.url.replacing("//", with: "//locks:secret@")]) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
-                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60), options: .manual) }
                 let error = await #expect(throws: RedlockError.self) {
-                    try await redlock.acquire("r", ttl: .seconds(60), waiting: .milliseconds(300))
+                    try await redlock.acquire("r", ttl: .seconds(60), waiting: .milliseconds(300), options: .manual)
                 }
                 #expect(error?.code == .contended)
                 await lease.release()
@@ -211,8 +211,8 @@ import Testing
             let configuration = RedlockConfiguration.test(fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
             let log = RecordedLog(from: .warning)
             let redlock = try Redlock(configuration: configuration, logger: log.logger)
-            let lease = try await redlock.acquire("r", ttl: .seconds(60))
-            let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+            let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
+            let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60), options: .manual) }
             try await eventually("a warning") {
                 log.lines.contains { $0.contains("does not let this client listen") && $0.contains("+subscribe") }
             }
@@ -227,8 +227,8 @@ import Testing
         try await withRedisServer { server in
             try await server.perform("SET", Self.key, "somebody's")
             try await withRedlock([server.url]) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
-                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60), options: .manual) }
                 try await Task.sleep(for: .milliseconds(50))
                 await lease.release()
                 await (try await waiting.value).release()
@@ -240,8 +240,8 @@ import Testing
     @Test func `a lost handover subscription does not keep a client from the lock`() async throws {
         try await withRedisFleet(3) { fleet in
             try await withRedlock(fleet.urls) { redlock in
-                let lease = try await redlock.acquire("r", ttl: .seconds(60))
-                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60)) }
+                let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
+                let waiting = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60), options: .manual) }
                 for server in fleet.servers {
                     try await eventually("a subscription") {
                         try await server.cli("CLIENT", "KILL", "TYPE", "pubsub") == "1"

@@ -23,11 +23,12 @@ import Testing
     @Test(.enabled("needs Valkey 8.1 or Redis 8.4; Fixtures/servers/run runs it") { try await RedisServer.supportsConditionalSet() })
     func `a lock is acquired, extended and released with SET alone`() async throws {
         try await withClientWithoutScripts { fleet, redlock in
-            let lease = try await redlock.acquire("a", ttl: .seconds(10))
-            #expect(try await redlock.tryAcquire("a", ttl: .seconds(10)) == nil)
+            let lease = try await redlock.acquire("a", ttl: .seconds(10), options: .manual)
+            #expect(try await redlock.tryAcquire("a", ttl: .seconds(10), options: .manual) == nil)
             try await lease.extend()
             await lease.release()
-            let next = try #require(try await redlock.tryAcquire("a", ttl: .seconds(10)), "a released lock is free at once")
+            let next = try #require(
+                try await redlock.tryAcquire("a", ttl: .seconds(10), options: .manual), "a released lock is free at once")
 
             // Neither an extension nor a release touches the key of another holder.
             for server in fleet.servers { try await server.perform("SET", "locks:a", "somebody else") }
@@ -42,7 +43,7 @@ import Testing
     @Test(.enabled("needs a server older than Valkey 8.1 or Redis 8.4") { try await !RedisServer.supportsConditionalSet() })
     func `a server without IFEQ is refused, and the error says so`() async throws {
         try await withClientWithoutScripts { _, redlock in
-            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a", ttl: .seconds(10)) }
+            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("a", ttl: .seconds(10), options: .manual) }
             #expect(error?.code == .unreachable && error?.nodes.isEmpty == false)
             #expect(error?.nodes.allSatisfy { $0.reason?.contains("does not know SET with IFEQ") == true } == true)
         }

@@ -408,4 +408,14 @@ struct VoteVerifierTests {
         #expect(driver.checks(at: Self.start) == .clockAndRole)
         #expect(driver.checks(at: Self.start) == .clock)
     }
+
+    @Test(
+        "a holder's release that finds no key is evidence only after a node that fails over has shown its role", arguments: [true, false])
+    func missingKeyAtRelease(isPrimary: Bool) {
+        var driver = Driver(verifiesExtensions: true)
+        driver.verifier.add(NodeAnswer(NodeTicket(.release, lease: 0, round: 1, endsHold: true), .refused), sentIn: .noQuarantine)
+        #expect(driver.deliver().isEmpty)
+        if isPrimary { _ = driver.receiveClock() } else { driver.verifier.connectionClosed() }
+        #expect(driver.deliver() == [isPrimary ? .refused : .ignored])
+    }
 }

@@ -56,6 +56,9 @@ extension LeaseLoss {
     /// The client was shut down while the lease was held.
     public static let shutDown = LeaseLoss(.shutDown)
 
+    /// The loss that only the replies to a release have revealed.
+    static let goneAtRelease = refused.saying("its key was deleted, evicted or released by force; run `redlock doctor`")
+
     /// One `LeaseLoss` for each reason why a lease can be lost, so that the metrics can create all of their
     /// counters in advance.
     static let all = Reason.allCases.map { LeaseLoss($0) }

@@ -102,13 +102,11 @@ extension LeaseOptions {
     /// Options for a lease that you renew yourself, with ``Lease/extend(to:)``. A multi-resource lease renews
     /// automatically even with these options.
     public static let manual = LeaseOptions(extendsItself: false)
-    /// Options for a lease that renews automatically until it is released.
+    /// Options for a lease that renews automatically until it is released. These are the default for every call.
     public static let extending = LeaseOptions(extendsItself: true)
     /// Options for a `withLock` call that may reuse the lease of an enclosing call, as described in
     /// ``reentrant-swift.property``. If the call acquires a new lease, that lease renews automatically.
     public static let reentrant = LeaseOptions(extendsItself: true, reentrant: true)
-    /// The default options of `acquire` and `tryAcquire` for a single lock or permit: manual if the caller gave a ttl.
-    static func usual(ttl: Duration?) -> LeaseOptions { ttl == nil ? .extending : .manual }
 
     /// Options for a lease that renews automatically, and whose lock stays unavailable for a minimum time even if you
     /// release it sooner.

@@ -1,9 +1,7 @@
 extension Redlock {
     /// Acquires a lock, waiting for it if necessary, and returns a lease that you must release.
     ///
-    /// > Important: Passing a `ttl` turns automatic renewal off, unlike in `withLock`. The lease then expires after
-    /// > that TTL unless you call ``Lease/extend(to:)``. To set a TTL and keep automatic renewal, also pass
-    /// > `options: .extending`.
+    /// The lease renews automatically until you release it, unless you pass `options: .manual`.
     ///
     /// **Guaranteed:** if the call returns, you hold the lock for ``Lease/remainingValidity``. If the call throws, you
     /// don't hold the lock, and the client sends a rollback to every node that may have stored the key, including nodes
@@ -20,7 +18,7 @@ extension Redlock {
     ///     <doc:Guarantees>), and ``RedlockConfiguration/waitingForNodes`` sets a separate limit for outages. With
     ///     `.zero`, the call tries once. If the client is still connecting, that attempt waits only half an attempt
     ///     timeout, whereas `tryAcquire` waits longer.
-    ///   - options: The lease options. Defaults to `.extending` if you omit `ttl`, and to `.manual` if you pass one.
+    ///   - options: The lease options. By default, the lease renews automatically.
     /// - Returns: The lease.
     /// - Throws: ``RedlockError`` with one of these codes:
     ///   - `contended` if the wait timed out while another client held the lock. You can retry later.
@@ -34,7 +32,7 @@ extension Redlock {
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Lease {
-        try await acquirer.acquire(try acquirer.request(resource, mode, ttl: ttl, waiting: waiting, options ?? .usual(ttl: ttl)))
+        try await acquirer.acquire(try acquirer.request(resource, mode, ttl: ttl, waiting: waiting, options ?? .extending))
     }
 
     /// Tries to acquire a lock without waiting for its holder, and returns a lease that you must release.
@@ -56,8 +54,7 @@ extension Redlock {
     ///   - mode: `.exclusive` (the default) or `.shared`. See <doc:LockTypes>.
     ///   - ttl: How long the nodes keep the lock unless it is renewed or released, from 10 ms to `maxTTL`. Defaults to
     ///     30 s, or to `maxTTL` if that is less.
-    ///   - options: The lease options. Defaults to `.extending` if you omit `ttl`. If you pass a `ttl`, the default is
-    ///     `.manual`, which turns automatic renewal off.
+    ///   - options: The lease options. By default, the lease renews automatically.
     /// - Returns: The lease, or nil if the lock is held, even if the holder is an enclosing `withLock`. In shared mode,
     ///   the result is also nil while another client is waiting for exclusive access.
     /// - Throws: The same errors as ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``, except `contended` and
@@ -65,7 +62,7 @@ extension Redlock {
     public func tryAcquire(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Lease? {
-        let request = try acquirer.request(resource, mode, ttl: ttl, options ?? .usual(ttl: ttl))
+        let request = try acquirer.request(resource, mode, ttl: ttl, options ?? .extending)
         if let lease = try await acquirer.tryAcquire(request) { return lease }
         acquirer.nesting.warnIfRefusedByOwnLock(request)
         return nil

@@ -1,23 +1,20 @@
 extension Redlock {
     /// Acquires a lock, runs a closure, and releases the lock when the closure finishes.
     ///
-    /// The lease renews automatically while the closure runs, whether or not you pass a `ttl`. If the lease can't be
+    /// The lease renews automatically while the closure runs. If the lease can't be
     /// renewed, the closure's task is cancelled at ``Lease/mustStopBy``, while the lock is still valid. A local timer
     /// triggers the cancellation, so it works even if the network is down.
     ///
     /// The closure runs in its own task. It runs on the caller's actor if that is a global actor, or if the closure
-    /// captures the actor. Cancelling the calling task also cancels the closure.
+    /// captures the actor. Cancelling the calling task also cancels the closure. As in any Swift function, the closure
+    /// then decides whether to throw or to return a partial result.
     ///
-    /// If your closure stops early, it must throw, because any result that it returns in time counts as a success.
-    /// Cancellation ends a `for await` loop without throwing, so follow the loop with `try Task.checkCancellation()`.
-    ///
-    /// > Important: If the lease ends before the closure returns, the call throws `lost`, even if the closure has done
-    /// > all of its work. The error means that the lock didn't protect all of the work, not that the work didn't
-    /// > happen. Retry only idempotent work.
+    /// > Important: The call can throw `lost` even if the closure has done all of its work. The error means that the
+    /// > work may be incomplete or unprotected, not that it didn't happen. Retry only idempotent work.
     ///
     /// **Guaranteed:** the closure is cancelled before another client can acquire the lock, with the exceptions below.
-    /// The call returns a result only if the closure finished while the lease was valid, or if the closure released the
-    /// lease itself and continued without it.
+    /// The call returns a result only if the client never signaled the closure to stop, the lease stayed valid until the
+    /// closure finished or released it, and the release didn't show that the lock was gone.
     ///
     /// **Not guaranteed:** timely cancellation after a forced release. `redlock release --force` frees the lock
     /// immediately, and the holder doesn't notice until its next renewal. The client also can't stop a closure that
@@ -66,7 +63,7 @@ extension Redlock {
     ///   - resource: The name of the lock.
     ///   - ttl: How long the nodes keep the lock if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
     ///     less.
-    ///   - options: The lease options. By default, the lease renews automatically, whether or not you pass a `ttl`.
+    ///   - options: The lease options. By default, the lease renews automatically.
     ///   - body: The closure to run while holding the lock.
     /// - Returns: The closure's result, or nil if the lock is held. If the lock is held, the closure doesn't run.
     /// - Throws: The same errors as `withLock`, including `lost` after the closure has done its work. This method
@@ -88,7 +85,7 @@ extension Redlock {
     ///     exclusively, or is waiting to do so.
     ///   - ttl: How long the nodes keep the lock if this process crashes. Defaults to 30 s, or to `maxTTL` if that is
     ///     less.
-    ///   - options: The lease options. By default, the lease renews automatically, whether or not you pass a `ttl`.
+    ///   - options: The lease options. By default, the lease renews automatically.
     ///   - body: The closure to run while holding the lock.
     /// - Returns: The closure's result, or nil if the lock isn't available. In that case, the closure doesn't run.
     /// - Throws: The same errors as `withLock`, including `lost` after the closure has done its work. This method
@@ -123,7 +120,7 @@ extension Redlock {
     /// ```
     ///
     /// **Guaranteed:** the closure starts only while the lease is valid. The call returns a result only if the lease
-    /// stayed valid until the closure finished or released it.
+    /// stayed valid until the closure finished or released it, and the release didn't show that the lock was gone.
     ///
     /// **Not guaranteed:** mutual exclusion if the call throws `lost` after running the closure. In that case, the work
     /// has been done, and another client may have been working at the same time. If that is unacceptable, have your
@@ -136,7 +133,7 @@ extension Redlock {
     ///     to `maxTTL` if that is less.
     ///   - waiting: How long to wait for the lock. Defaults to ``RedlockConfiguration/waiting``. Keep this time plus
     ///     the closure's running time within 80% of your request timeout.
-    ///   - options: The lease options. By default, the lease renews automatically, whether or not you pass a `ttl`.
+    ///   - options: The lease options. By default, the lease renews automatically.
     ///   - body: The closure to run while holding the lock.
     /// - Returns: The closure's result.
     /// - Throws: Any error from the closure, and the same errors as
@@ -153,9 +150,9 @@ extension Redlock {
         do {
             try await scope.run { result = try await body(scope.lease) }
         } catch {
-            throw await bodies.closeScope(scope, after: error) ?? error
+            throw await bodies.closeScope(scope, after: error, isInterruptible: false) ?? error
         }
-        if let error = await bodies.closeScope(scope) { throw error }
+        if let error = await bodies.closeScope(scope, isInterruptible: false) { throw error }
         guard let result = result.take() else { preconditionFailure("the body returned nothing") }
         return result
     }

@@ -114,12 +114,17 @@ extension CoordinatorState {
         if record.wasRefusedExtension { warnOfOverrun(of: record) }
     }
 
-    /// Counts and logs a lost lease. The log may be the only sign: a cancelled body may go on, or return as if it were done.
-    private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
-        guard record.claimReport(of: .loss) else { return }
+    /// Counts a lost lease. Returns false if another lock of its set has been counted instead.
+    func count(_ loss: LeaseLoss, of record: LeaseRecord) -> Bool {
+        guard record.claimReport(of: .loss) else { return false }
         updateStatistics(for: record) { $0.lost += 1 }
         metrics(for: record)?.note(.lost(loss))
-        guard record.isValid(at: now), !record.wasRefusedExtension else { return }
+        return true
+    }
+
+    /// Counts and logs a lost lease. The log may be the only sign, because a holder may ignore the signal to stop.
+    private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
+        guard count(loss, of: record), record.isValid(at: now), !record.wasRefusedExtension else { return }
         logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
     }
 

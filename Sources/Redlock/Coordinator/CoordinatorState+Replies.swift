@@ -35,6 +35,11 @@ extension CoordinatorState {
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
         if ticket.kind.mayHaveStoredToken(given: vote) { record.loopState.recordPossibleKey(on: id, answering: round) }
+        if vote == .unknown, ticket.kind.takesLock { record.loopState.nodesWithAbandonedRequest.insert(id) }
+        if vote == .restored, let index = record.loopState.releases.lastIndex(where: \.wasHeld) {
+            // The release behind this extension finds the restored key, and so can't show that it was gone.
+            noteMissingToken(of: record, releaseAt: index, on: id)
+        }
         let vote = ticket.kind.isExtension ? discounting(vote, of: id, onExtensionOf: record) : vote
         if record.loopState.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
@@ -119,22 +124,21 @@ extension CoordinatorState {
         }
     }
 
-    /// Handles a node that has not found a released token, and warns once that shows the lease was lost without notice.
+    /// Handles a node that has not found a released token, and reports a loss once a quorum has lacked it (C28).
     private func noteMissingToken(of record: LeaseRecord, releaseAt index: Int, on node: NodeID) {
         let wasUsed = record.loopState.releases[index].wasHeld && !record.loopState.isUnused
-        guard wasUsed, record.phase == .released else { return }
-        // After the validity, the key may have expired. A node in quarantine has lost it, but grants it to nobody else.
-        let now = environment.now()
-        // Not every client pauses after an eviction or a flush, though.
-        let client = nodeGroup.nodes[node.index]
-        guard now < record.validUntil, client.quarantineEnd(at: now) == nil || client.keyLossPause(at: now) != nil else { return }
+        guard wasUsed, record.phase == .released, !record.wasMissingAtRelease else { return }
+        // After the validity, the key may have expired.
+        guard environment.now() < record.validUntil else { return }
         record.loopState.releases[index].recordMissingToken(on: node)
         guard record.loopState.releases[index].wasMissingOnQuorum else { return }
-        let isFirst = !record.wasMissingAtRelease.exchange(true, ordering: .relaxed)
-        guard isFirst, record.claimReport(of: .overrun) else { return }
+        record.markMissingAtRelease()
+        // A holder that was told to stop has been counted.
+        if record.loss == nil { _ = count(.goneAtRelease, of: record) }
+        guard record.claimReport(of: .overrun) else { return }
         logger.log(
             .warning, "a lock was gone before its holder released it; another client may have worked at the same time",
-            resource: record.resource, reason: "its key was deleted, evicted or released by force; run `redlock doctor`")
+            resource: record.resource, reason: "\(LeaseLoss.goneAtRelease)")
     }
 
     // MARK: Handovers

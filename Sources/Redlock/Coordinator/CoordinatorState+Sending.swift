@@ -73,9 +73,40 @@ extension CoordinatorState {
             until: until, quorum: configuration.quorum)
         release.wasHeld = record.loopState.heldSince != nil
         release.footprint = record.loopState.footprint
+        if release.wasHeld {
+            release.recordAbsentToken(on: nodesOpenToOthers(among: configuration.quorum.everyone.subtracting(nodes), at: now))
+        }
         leases.track(release, of: record)
         nodeGroup.countBatchedRequest()
+        if !record.loopState.nodesWithAbandonedRequest.isEmpty { undoAbandonedRequests(with: release, of: record) }
         addToBatch(release, of: record, to: nodes)
+    }
+
+    /// Leaves out the nodes whose votes no client counts.
+    private func nodesOpenToOthers(among nodes: NodeSet, at now: Instant) -> NodeSet {
+        var open = nodes
+        for node in nodes where nodeGroup.nodes[node.index].keepsEverybodyOut(at: now) { open.remove(node) }
+        return open
+    }
+
+    /// Writes a rollback behind the request that it undoes, on each `AbandonedConnection` that has that request.
+    ///
+    /// A holder's release isn't written twice, because the second copy would find the lock gone. The connection is aborted instead.
+    private func undoAbandonedRequests(with release: PendingRelease, of record: LeaseRecord) {
+        guard let id = record.loopState.id else { return }
+        let ticket = NodeTicket(.release, lease: id, round: release.number.number)
+        for node in record.loopState.nodesWithAbandonedRequest {
+            let client = nodeGroup.nodes[node.index]
+            guard let connection = client.link.abandoned, connection.isAwaiting(ticket) else { continue }
+            if release.wasHeld {
+                connection.abort()
+                continue
+            }
+            var batch = nodeGroup.batch.emptied()
+            batch.append(releaseOf: release.token, key: record.key, isShared: record.isShared, to: NodeSet([node]), ticket)
+            if let voter = client.endpoint.voter { batch.address(to: voter) }
+            connection.write(batch)
+        }
     }
 
     /// Adds a lease's releases to the batch again for the nodes that have rejected them, if that is due.
@@ -104,7 +135,7 @@ extension CoordinatorState {
         nodeGroup.batch.append(
             releaseOf: release.token, queuedAs: release.footprint.mayBeQueued ? queuePosition(of: record)?.member : nil, keeping: hold,
             key: record.key, isShared: record.isShared, as: form, to: connected,
-            NodeTicket(hold == nil ? .release : .coolDown, lease: id, round: release.number.number))
+            NodeTicket(hold == nil ? .release : .coolDown, lease: id, round: release.number.number, endsHold: wasUsed))
     }
 }
 

@@ -32,6 +32,8 @@ struct LeaseLoopState {
     var waitsSince: Int64?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
     var nodesWithForeignKey = NodeSet.empty
+    /// The nodes that may still get a request for the lock, over a connection that was replaced.
+    var nodesWithAbandonedRequest = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
     /// Nil once the coordinator has accepted the request.
@@ -79,7 +81,8 @@ struct LeaseLoopState {
         for index in releases.indices { releases[index].footprint.insert(node, answering: round) }
     }
 
-    /// Records a node's reply to `releases[index]`, and resumes the caller of `release` once the lock is free for others.
+    /// Records a node's reply to `releases[index]`, and resumes the caller of `release` once the lock is free for others, and it is
+    /// known whether the lock was gone before.
     ///
     /// - Parameter rejectedAt: when the node answered with an error; nil if it has executed the release.
     /// - Returns: whether no node owes a reply any more, so that the release was removed.
@@ -91,7 +94,10 @@ struct LeaseLoopState {
         }
         let isSettled = releases[index].isSettled
         // The caller waits only for the last release, because the earlier ones are rollbacks of failed attempts.
-        if isReleaseAwaited, index == releases.count - 1, isSettled || releases[index].isConfirmed { resumeReleaseCall() }
+        if isReleaseAwaited, index == releases.count - 1 {
+            let awaitsVerdict = !isUnused && releases[index].mayProveMissing
+            if isSettled || (releases[index].isConfirmed && !awaitsVerdict) { resumeReleaseCall() }
+        }
         if isSettled { releases.remove(at: index) }
         return isSettled
     }

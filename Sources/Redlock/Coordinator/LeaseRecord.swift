@@ -34,8 +34,7 @@ final class LeaseRecord: Sendable {
     private let phaseBox = Atomic<Phase>(.pending)
     private let isSharedBox: Atomic<Bool>
     private let hasBodyBox = Atomic(false)
-    /// Whether the replies to the release have shown that the key was gone, although the lease seemed valid.
-    let wasMissingAtRelease = Atomic(false)
+    private let wasMissingAtReleaseBox = Atomic(false)
     /// See `LockRequest.isPaced`.
     let isPaced: Bool
     let role: LockRequest.Role
@@ -84,6 +83,9 @@ final class LeaseRecord: Sendable {
     /// Whether the lease belongs to a body, at whose end it is certain to be released.
     var hasBody: Bool { hasBodyBox.load(ordering: .acquiring) }
 
+    /// Whether the replies to the release have shown that the key was gone, although the lease seemed valid.
+    var wasMissingAtRelease: Bool { wasMissingAtReleaseBox.load(ordering: .acquiring) }
+
     func isValid(at now: Instant) -> Bool {
         switch phase {
         case .held, .mustStop: now < validUntil
@@ -115,6 +117,8 @@ final class LeaseRecord: Sendable {
     func markReleased(at now: Instant) {
         if phase != .released { end(isValid(at: now) ? .released : .lost) }
     }
+
+    func markMissingAtRelease() { wasMissingAtReleaseBox.store(true, ordering: .releasing) }
 
     func end(_ phase: Phase) {
         phaseBox.store(phase, ordering: .releasing)

@@ -2,9 +2,18 @@ import RedlockCore
 
 /// Keeps a job's record for one run of `redlock run --once-per`, whose caller holds the job's lock.
 ///
-/// The cooldown, which all versions respect, is what prevents a second run. The record only reports, so a job runs even
-/// if the nodes refuse its record.
+/// The cooldown, which all versions respect, prevents a second run. The record does so too if the nodes lack the cooldown, but
+/// a job runs even if the nodes refuse its record.
 package struct CronRun: Sendable {
+    /// A completed run of the job. Times are in milliseconds since 1970, by this machine's clock.
+    package struct Completion: Hashable, Sendable {
+        package var beganAtMs: Int64
+        package var periodEndMs: Int64
+        /// The value of `--once-per`; nil for a run of `every`.
+        package var cronPeriodMs: Int64?
+        package var holder: String?
+    }
+
     private static let retryInterval = Nanoseconds.milliseconds(250)
     /// How often the record is tried while a quorum votes. Waiting longer would not bring a missing permission.
     private static let triesWithQuorum = 3
@@ -16,7 +25,7 @@ package struct CronRun: Sendable {
     private let runtime: ClientRuntime
     private let schedule: CronSchedule
     private let began: (instant: Instant, machineTimeMs: Int64)
-    private var ended: (instant: Instant, exitStatus: Int)?
+    private var ended: (instant: Instant, exitStatus: Int?)?
     private var store: JobStore
     private var attempt: JobRecord?
 
@@ -41,11 +50,22 @@ package struct CronRun: Sendable {
     /// Whether the stored record is retired, so that no run is written to it.
     package var hasRetiredRecord: Bool { store.record?.isRetired == true }
 
+    /// The latest run as `isRetired` has read it, if that has completed and no operator has reopened its period.
+    package var completion: Completion? {
+        guard let record = store.record, record.isClosed(at: store.timeMs), let period = record.period else { return nil }
+        let skewMs = timeMs(at: began.instant) - began.machineTimeMs
+        return Completion(
+            beganAtMs: (record.beganAtMs ?? period.startMs) - skewMs, periodEndMs: period.endMs - skewMs,
+            cronPeriodMs: record.cron?.periodMs, holder: record.holder)
+    }
+
     /// Tries once to store that the run has begun.
     package mutating func begin() async { await write() }
 
     /// Tries once to store how the run has ended.
-    package mutating func end(exitStatus: Int) async {
+    ///
+    /// - Parameter exitStatus: nil if the run has failed for another reason than its status.
+    package mutating func end(exitStatus: Int?) async {
         ended = (runtime.now, exitStatus)
         await write()
     }

@@ -57,7 +57,7 @@ package struct CronSchedule: Hashable, Sendable {
     }
 
     /// The record of `attempt` after its command has ended at `timeMs`.
-    package func outcome(of attempt: JobRecord, exitStatus: Int, at timeMs: Int64) -> JobRecord {
+    package func outcome(of attempt: JobRecord, exitStatus: Int?, at timeMs: Int64) -> JobRecord {
         var outcome = attempt
         outcome.end(isCompleted: exitStatus == 0, at: timeMs)
         outcome.cron?.exitStatus = exitStatus

@@ -13,6 +13,8 @@ package enum JobChange: Sendable {
     case retire
     /// Ends a retirement, and leaves the next run to the schedule.
     case resume
+    /// Lets `redlock run --once-per` repeat a run that has completed. Starts nothing.
+    case reopen
 
     package enum Outcome: Hashable, Sendable {
         case changed(JobRecord)
@@ -45,6 +47,9 @@ package enum JobChange: Sendable {
             guard record.isRetired else { return nil }
             changed = Self.repair.applied(to: record, at: timeMs) ?? record
             changed.isRetired = false
+        case .reopen:
+            guard record.isClosed(at: timeMs) else { return nil }
+            changed.isReopened = true
         }
         // The time makes this change outrank an earlier one that the nodes have lost, and a process still remembers.
         changed.revision = min(max(record.revision + 1, timeMs), JobRecord.validNumbers.upperBound)
@@ -62,6 +67,7 @@ package enum JobChange: Sendable {
         request.dueAtMs = timeMs
         request.isRequested = true
         request.isRetired = false
+        request.isReopened = false
         if record.state == .completed { request.missedPeriods = 0 }
         return request
     }

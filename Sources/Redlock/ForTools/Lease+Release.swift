@@ -8,7 +8,7 @@ extension Lease {
     private static let releasePollInterval = Nanoseconds.milliseconds(20)
 
     /// Whether the replies to the release have shown that a lock of this lease was gone, although the lease seemed valid.
-    package var wasMissingAtRelease: Bool { records.contains { $0.wasMissingAtRelease.load(ordering: .relaxed) } }
+    package var wasMissingAtRelease: Bool { recordMissingAtRelease != nil }
 
     /// Waits until so many nodes have confirmed the release of this lease that its keys block no quorum.
     ///

@@ -41,7 +41,7 @@ extension Lease {
     func endHoldSpan() {
         #if Services || Tracing
         guard let span = record.journal?.holdSpan.withLock({ $0.take() }) else { return }
-        if let loss = record.loss {
+        if let loss = record.loss ?? (wasMissingAtRelease ? .goneAtRelease : nil) {
             span.attributes["redlock.loss"] = loss.name
             span.setStatus(SpanStatus(code: .error, message: loss.description))
         }

@@ -14,8 +14,8 @@ public struct RedlockStatistics: Sendable, Hashable {
     /// The number of failed lease renewals. After a failed renewal, the lease remains valid until its previous
     /// expiration time, unless the nodes rejected the renewal because the lock had been removed.
     public internal(set) var failedExtensions: UInt64 = 0
-    /// The number of leases whose holder was signaled to stop, for any ``Redlock/Redlock/LeaseLoss``. A lease counts
-    /// even if its holder then released it in time.
+    /// The number of leases whose holder was signaled to stop, for any ``Redlock/Redlock/LeaseLoss``, or whose release
+    /// showed that the lock was gone. Each lease counts once, even if its holder stopped and released it in time.
     public internal(set) var lost: UInt64 = 0
 
     init() {}

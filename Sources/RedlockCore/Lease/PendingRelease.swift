@@ -29,7 +29,7 @@ package struct PendingRelease: Hashable, Sendable {
     package private(set) var rejectedBy = NodeSet.empty
     /// The nodes that may execute the release twice, and then lack the token because of the first time.
     package private(set) var repeatedOn = NodeSet.empty
-    /// The nodes that have shown that they lacked the token before this release.
+    /// The nodes that lacked the token before this release, while other clients could count their votes.
     private var missingOn = NodeSet.empty
     package private(set) var resendAt = Instant.distantFuture
     /// Grows by a quarter each time, so that a lock is free soon after a short fault, and a long one costs few requests.
@@ -70,8 +70,14 @@ package struct PendingRelease: Hashable, Sendable {
         if !repeatedOn.contains(node) { missingOn.insert(node) }
     }
 
-    /// Whether a quorum lacked the token, so that another client could get the lock. Nodes that are not asked never had it.
-    package var wasMissingOnQuorum: Bool { missingOn.count + quorum.nodes - asked.count >= quorum.needed }
+    /// Records nodes that are not asked because they never had the token, and whose votes other clients can count.
+    package mutating func recordAbsentToken(on nodes: NodeSet) { missingOn = missingOn.union(nodes) }
+
+    /// Whether a quorum lacked the token, so that another client could get the lock.
+    package var wasMissingOnQuorum: Bool { missingOn.count >= quorum.needed }
+
+    /// Whether the replies that are still owed could show that a quorum lacked the token.
+    package var mayProveMissing: Bool { !wasMissingOnQuorum && missingOn.union(owed.subtracting(repeatedOn)).count >= quorum.needed }
 
     /// Returns the nodes that must get the release again now. Another rejection plans the next time.
     package mutating func takeDueResends(at now: Instant) -> NodeSet {

@@ -7,7 +7,7 @@ package struct RoundID: Hashable, Sendable {
     package var next: RoundID { RoundID(number &+ 1) }
 
     /// Whether this round began before `other`. Uses serial number arithmetic, because the IDs wrap around.
-    func isBefore(_ other: RoundID) -> Bool { Int32(bitPattern: number &- other.number) < 0 }
+    package func isBefore(_ other: RoundID) -> Bool { Int32(bitPattern: number &- other.number) < 0 }
 }
 
 /// The tally of one round, in which the same request went to several nodes. Decides whether a quorum has granted it.

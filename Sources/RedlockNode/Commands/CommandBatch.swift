@@ -67,6 +67,13 @@ package struct CommandBatch {
         tagOffsets?.removeAll(keepingCapacity: true)
     }
 
+    /// An empty batch with the same settings.
+    package func emptied() -> CommandBatch {
+        var batch = self
+        batch.clear()
+        return batch
+    }
+
     /// How a request names its script: by the digest (EVALSHA), or by the source (EVAL) if the node has forgotten it.
     package enum ScriptForm: Sendable { case digest, source }
 
@@ -162,7 +169,8 @@ package struct CommandBatch {
         // One more millisecond, because the nodes' unit rounds the time down.
         let keepFor = hold.map { $0.remaining + .milliseconds(1) }
         guard usesScripts else {
-            let plainTicket = NodeTicket(ticket.kind == .coolDown ? .coolDown : .plainRelease, lease: ticket.lease, round: ticket.round)
+            let kind: NodeTicket.Kind = ticket.kind == .coolDown ? .coolDown : .plainRelease
+            let plainTicket = NodeTicket(kind, lease: ticket.lease, round: ticket.round, endsHold: ticket.endsHold)
             appendSetIfEqual(token, key, newValue: hold?.cooldown.value, ttl: keepFor, to: nodes, plainTicket)
             return
         }

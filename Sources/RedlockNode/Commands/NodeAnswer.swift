@@ -7,7 +7,7 @@ package struct NodeAnswer: Hashable, Sendable {
     /// then be sent again with the script's source.
     ///
     /// A release is `granted` if the node had the token, and `refused` if it did not. Either way, nothing of the token is
-    /// left there. `failed` means that the node reported an error. `unknown` means that the connection ended first, so the
+    /// left there, and the same holds for `ignored`, a refusal that is no evidence of a loss. `failed` means that the node reported an error. `unknown` means that the connection ended first, so the
     /// release must be retried.
     package let vote: Vote?
 
@@ -25,6 +25,9 @@ package struct NodeAnswer: Hashable, Sendable {
         default: false
         }
     }
+
+    /// Whether the node lacked the token that a holder has released.
+    var lacksHoldersKey: Bool { ticket.endsHold && vote == .refused }
 }
 
 /// The translation of replies into votes. No other code interprets what a reply says about a lock.

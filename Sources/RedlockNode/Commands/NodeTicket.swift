@@ -48,11 +48,14 @@ package struct NodeTicket: Hashable, Sendable {
     }
 
     package let kind: Kind
+    /// Whether the request releases a lock that was in use, so that a refusal is evidence of a loss (C28).
+    package let endsHold: Bool
     package let lease: UInt32
     package let round: UInt32
 
-    package init(_ kind: Kind, lease: UInt32, round: UInt32) {
+    package init(_ kind: Kind, lease: UInt32, round: UInt32, endsHold: Bool = false) {
         self.kind = kind
+        self.endsHold = endsHold
         self.lease = lease
         self.round = round
     }

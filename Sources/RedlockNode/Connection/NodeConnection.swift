@@ -70,7 +70,7 @@ package final class NodeConnection {
     /// Whether the server has accepted the connection, so that there is a socket to close.
     var isAccepted: Bool { stage != .connecting }
     /// Whether bytes can be written.
-    var isOpen: Bool { wire != nil }
+    package var isOpen: Bool { wire != nil }
     /// Whether the handshake is done.
     var isReady: Bool { stage == .ready }
 
@@ -90,6 +90,20 @@ package final class NodeConnection {
         } else {
             wire?.abort()
         }
+    }
+
+    /// Ends a silent connection like `end`, but leaves its socket to the link's `AbandonedConnection` if that can undo its requests.
+    func abandon(_ fault: NodeFault) {
+        link.eventLoop.assertInEventLoop()
+        guard self.fault == nil, let wire, let remains = AbandonedConnection(wire, unanswered: pipeline.lockTickets, on: link.eventLoop)
+        else { return end(fault) }
+        self.fault = fault
+        self.wire = nil
+        link.abandoned = remains
+        remains.closeIfUndone()
+        // As for a socket that closes, the end is reported after the caller has finished.
+        let bound = NIOLoopBound(self, eventLoop: link.eventLoop)
+        link.eventLoop.execute { bound.value.closed() }
     }
 
     /// Takes `span` off the time for which the server has been silent, because this process did not run.
@@ -249,13 +263,9 @@ package final class NodeConnection {
 
     /// Fails the commands that tasks await, and returns the lock requests that will not be answered.
     private func abandonRequests() -> [NodeTicket] {
-        var tickets: [NodeTicket] = []
-        for request in pipeline.requests {
-            switch request {
-            case .lock(let ticket): tickets.append(ticket)
-            case .plain(let commands): commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it answered"))
-            case .query, .clockCheck, .roleCheck, .markerCheck, .countCheck, .handshake: break
-            }
+        let tickets = pipeline.lockTickets
+        for case .plain(let commands) in pipeline.requests {
+            commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it answered"))
         }
         pipeline.removeAll()
         return tickets

@@ -37,6 +37,10 @@ package final class NodeLink: @unchecked Sendable {
     private(set) var fault: NodeFault? = .notConnectedYet
     /// Whether the latest attempt to connect has failed. A lost connection alone says nothing about the server.
     private var hasFailedToConnect = false
+    /// What is left of the last connection that was given up for its silence.
+    package internal(set) var abandoned: AbandonedConnection? {
+        didSet { oldValue?.abort() }
+    }
     /// The callers of `waitUntilUp` that await the outcome of the current attempt to connect.
     private var waiters: [CheckedContinuation<NodeFault?, Never>] = []
 
@@ -85,6 +89,7 @@ package final class NodeLink: @unchecked Sendable {
             self.state = .closed
             self.fault = fault
             for connection in connections { connection?.end(fault) }
+            self.abandoned = nil
             for provider in self.access.ownProviders { provider.close() }
             self.owner?.linkIsClosed()
             self.resumeWaiters(with: fault)
@@ -312,7 +317,7 @@ package final class NodeLink: @unchecked Sendable {
         case .replace:
             openReplacement()
         case .close(let timeout):
-            connection.end(NodeFault(.stalled, "has not answered for \(timeout); connecting again"))
+            connection.abandon(NodeFault(.stalled, "has not answered for \(timeout); connecting again"))
         }
     }
 
@@ -344,7 +349,7 @@ package final class NodeLink: @unchecked Sendable {
         let previous = state.current
         state = .up(connection)
         if previous !== connection {
-            previous?.end(NodeFault(.stalled, "left requests unanswered on a connection that was replaced"))
+            previous?.abandon(NodeFault(.stalled, "left requests unanswered on a connection that was replaced"))
         }
         fault = nil
         hasFailedToConnect = false

@@ -69,6 +69,9 @@ struct RequestPipeline {
     /// How many requests count against the limits of `FlowControl`: all but the checks.
     var load: Int { requests.count - checkCount }
 
+    /// The unanswered lock requests, oldest first.
+    var lockTickets: [NodeTicket] { requests.compactMap { if case .lock(let ticket) = $0 { ticket } else { nil } } }
+
     /// Appends lock requests that are written together.
     mutating func append(locks tickets: ArraySlice<NodeTicket>, at now: Instant) {
         if isEmpty { silence = Silence(since: now) }

@@ -13,6 +13,10 @@ extension NodeClient {
         return quarantine.quarantineEnd(at: now)
     }
 
+    /// Whether no client counts the server's votes, because it has restarted or failed over. Not every client notices an eviction,
+    /// a flush or a clock step.
+    package func keepsEverybodyOut(at now: Instant) -> Bool { now < quarantine.restartQuarantineEnd && session?.isPauseDoubtful != true }
+
     /// How much longer the server's quarantine will probably last, for messages; nil if its votes count.
     package func expectedQuarantineLeft(at now: Instant) -> Nanoseconds? { quarantine.expectedTimeLeft(at: now) }
 

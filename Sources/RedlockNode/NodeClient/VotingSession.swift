@@ -90,6 +90,8 @@ final class VotingSession: ConnectionReader {
         if isNewPause { discardOutstandingVotes() }
     }
 
+    var isPauseDoubtful: Bool { verifier.isPauseDoubtful }
+
     func discardOutstandingVotes() { verifier.discardOutstandingVotes(unanswered: connection.pipeline.count) }
 
     // MARK: Writing

@@ -191,6 +191,10 @@ struct VoteVerifier {
             }
             answer = NodeAnswer(answer.ticket, voteInQuarantine(for: answer, sentIn: phase))
         }
+        if answer.lacksHoldersKey, phase != .noQuarantine, phase != .discarded, !isPauseDoubtful {
+            // The server has lost the key, but its quarantine has kept everybody else out (C28).
+            answer = NodeAnswer(answer.ticket, .ignored)
+        }
         if needsVerification(answer) {
             if firstHeld == nil { firstHeld = answers.count }
             consecutiveRefusals = 0
@@ -315,8 +319,10 @@ struct VoteVerifier {
 
     /// Whether an answer grants a new lock or part of one, or extends a lease on a node that fails over. On a plain node,
     /// an extension needs no verification if the server says that it kept the key (Protocol.md#lost-keys).
+    ///
+    /// A refused release needs it too on a node that fails over. It has written nothing, so it may come from a replica (C28).
     private func needsVerification(_ answer: NodeAnswer) -> Bool {
-        guard answer.isSubjectToQuarantine else { return false }
+        guard answer.isSubjectToQuarantine else { return verifiesExtensions && answer.lacksHoldersKey }
         if answer.ticket.kind.isAcquisitionStep { return true }
         return verifiesExtensions ? answer.vote != .refused : verifiesRestorations && answer.vote == .restored
     }
@@ -367,13 +373,17 @@ struct VoteVerifier {
     ///
     /// A restored key becomes a refusal instead, which raises doubt (C20), because the next extension would find the key in place.
     ///
-    /// - Parameter extensionVote: the vote for extensions; nil if they keep theirs.
+    /// - Parameter extensionVote: the vote for extensions; nil if they keep theirs. Otherwise, a refused release becomes `ignored`.
     private mutating func releaseHeldGrants(as vote: Vote, extensionsAs extensionVote: Vote?) {
         guard let first = firstHeld else { return }
         firstHeld = nil
         for index in first..<answers.count where needsVerification(answers[index]) {
             let ticket = answers[index].ticket
             guard let replacement = ticket.kind.isAcquisitionStep ? vote : extensionVote else { continue }
+            guard !ticket.endsHold else {
+                answers[index] = NodeAnswer(ticket, .ignored)
+                continue
+            }
             let lackedKey = answers[index].vote == .restored
             answers[index] = NodeAnswer(ticket, lackedKey ? .refused : replacement)
         }

@@ -130,7 +130,7 @@ extension Operation.What {
     fileprivate static let plain = Dictionary(
         uniqueKeysWithValues: [
             Self.unknown, .mustStop, .lost, .released, .keepsItself, .shares, .entered, .acted, .wrote, .turnedAway, .died, .paused,
-            .resumed, .shutsDown, .hangs, .majorityServes, .reportsOutage, .reportsReady, .flushed,
+            .resumed, .shutsDown, .hangs, .majorityServes, .reportsOutage, .reportsReady, .flushed, .succeeded, .foundGone, .keysMayVanish,
         ].map { ("\($0)", $0) })
 }
 

@@ -7,11 +7,11 @@ package enum JobEvent: Hashable, Sendable {
     case leaves
     /// The body of a run began. Both numbers are those of `Redlock.JobRun`, or 0 for a job with a cooldown.
     case began(periodStartMs: Int64, missedPeriods: Int)
-    /// The body's task was cancelled.
+    /// The body's task was cancelled, or its lease is over. The run can't complete any more.
     case cancelled
-    /// The body returned.
+    /// The body returned after all of its work.
     case completed
-    /// The body threw.
+    /// The body threw, or returned early after its cancellation.
     case failed
     /// The library logged a warning or an error about the job.
     case reported(String)

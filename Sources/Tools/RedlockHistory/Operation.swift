@@ -57,6 +57,10 @@ package struct Operation: Hashable, Sendable {
         case keeps(until: Instant)
         /// The body of a `withLock` began. It relies on the lease without checking it.
         case entered
+        /// The call whose body ran under the lease has returned normally.
+        case succeeded
+        /// The release showed that the lock was gone, so the client has reported a loss.
+        case foundGone
         /// The holder changed the protected resource.
         case acted
         /// The holder read this value from the protected storage. Values are unique in a history, and 0 is the first.
@@ -100,6 +104,8 @@ package struct Operation: Hashable, Sendable {
         case takenAway(node: Int, token: UInt64)
         /// All keys of all nodes were deleted. Leases that were requested earlier may overlap with others from here on.
         case flushed
+        /// From here on, a node may lose keys in a way that not every client notices, as by an eviction or a clock step.
+        case keysMayVanish
         /// The key was still there at the end of the run, or when its release must have arrived.
         case left(node: Int, token: UInt64)
 

@@ -7,7 +7,7 @@ import Testing
 @Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct LeaseTests {
     @Test(arguments: [true, false]) func `an extension moves the end forward and keeps the fencing token`(fencing: Bool) async throws {
         try await withVirtualClient({ $0.fencing = fencing }) { fleet, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(5))
+            let lease = try await redlock.acquire("r", ttl: .seconds(5), options: .manual)
             let end = fleet.end(of: lease)
             let token = lease.fencingToken
             try await lease.extend(to: .seconds(50))
@@ -29,7 +29,7 @@ import Testing
 
     @Test func `several extensions at once are made one after the other`() async throws {
         try await withVirtualClient { _, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(5))
+            let lease = try await redlock.acquire("r", ttl: .seconds(5), options: .manual)
             try await withThrowingTaskGroup(of: Void.self) { group in
                 for seconds in 10..<30 { group.addTask { try await lease.extend(to: .seconds(seconds)) } }
                 try await group.waitForAll()
@@ -41,11 +41,11 @@ import Testing
 
     @Test func `a lease that nobody extends is lost in time, and its release leaves the next holder's key alone`() async throws {
         try await withVirtualClient { fleet, redlock in
-            let lease = try await redlock.acquire("r", ttl: .milliseconds(600))
+            let lease = try await redlock.acquire("r", ttl: .milliseconds(600), options: .manual)
             let end = fleet.end(of: lease)
             #expect(await lease.waitForLoss() == .notExtended)
             #expect(fleet.elapsed < end)
-            let next = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(20))
+            let next = try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(20), options: .manual)
             #expect(!lease.isValid)
             await lease.release()
             #expect(next.isValid)
@@ -58,10 +58,10 @@ import Testing
         async throws
     {
         try await withVirtualClient { fleet, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(60))
+            let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
             for node in 1...2 { await fleet.wipe(node: node) }
             try await withClient(of: fleet, { $0.nodes.removeLast() }) { other in
-                let theirs = try await other.acquire("r", ttl: .seconds(60))
+                let theirs = try await other.acquire("r", ttl: .seconds(60), options: .manual)
                 let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
                 #expect(error?.code == .lost && error?.message.contains("the nodes lost the lock's key") == true)
                 #expect(error?.nodes.count { $0.outcome == .refused } == 2)

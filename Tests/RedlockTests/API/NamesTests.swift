@@ -57,7 +57,8 @@ struct NamesTests {
                 try #require(try await semaphore.tryAcquire()).lease,
             ]
             let timed = [
-                try await redlock.acquire("c", ttl: .seconds(1)), try #require(try await redlock.tryAcquire("d", ttl: .seconds(1))),
+                try await redlock.acquire("c", ttl: .seconds(1), options: .manual),
+                try #require(try await redlock.tryAcquire("d", ttl: .seconds(1), options: .manual)),
             ]
             for lease in timed { #expect(await lease.waitForLoss() == .notExtended) }
             await fleet.advance(by: configuration.maxTTL * 3)
@@ -81,7 +82,7 @@ struct NamesTests {
             #expect(configuration.keyPrefix == "redlock:" && configuration.connection.inFlightLimit == 1_000)
             let redlock = try Redlock(configuration: configuration)
             try await redlock.withLock("nightly", ttl: .seconds(1), atLeast: .seconds(30)) { _ in }
-            let early = try await redlock.tryAcquire("nightly", ttl: .seconds(1))
+            let early = try await redlock.tryAcquire("nightly", ttl: .seconds(1), options: .manual)
             #expect(early == nil)
             let value = try await redlock.withLock(uninterrupted: "stock", ttl: .seconds(10)) { _ in 42 }
             #expect(value == 42)
@@ -95,7 +96,7 @@ struct NamesTests {
                 ]
                 #expect(values == [42, 42])
             }
-            let lease = try await redlock.acquire("stock", ttl: .seconds(1))
+            let lease = try await redlock.acquire("stock", ttl: .seconds(1), options: .manual)
             #expect(await lease.loss == .notExtended)
             await #expect(throws: CancellationError.self) {
                 try await redlock.lead("scheduler") { term in

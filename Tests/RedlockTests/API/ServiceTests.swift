@@ -28,7 +28,9 @@ struct ServiceTests {
             let error = await #expect(throws: RedlockError.self) { try await work.value }
             #expect(error?.code == .shutDown)
             #expect(fleet.nodesRightNow(holding: "job") == 0)
-            let refusal = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            let refusal = await #expect(throws: RedlockError.self) {
+                try await redlock.tryAcquire("job", ttl: .seconds(1), options: .manual)
+            }
             #expect(refusal?.code == .shutDown)
         }
     }
@@ -46,7 +48,7 @@ struct ServiceTests {
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             let semaphore = redlock.semaphore("reports", permits: 2)
-            let held = try await redlock.acquire("held", ttl: .seconds(60))
+            let held = try await redlock.acquire("held", ttl: .seconds(60), options: .manual)
             for slot in 0..<2 { await fleet.take("reports#\(slot)") }
             let (entered, enter) = AsyncStream<Void>.makeStream()
             let wait = Duration.seconds(3600)
@@ -58,7 +60,9 @@ struct ServiceTests {
                     #expect(error?.code == .cancelled && error?.message.contains("shutting down") == true)
                 },
                 Worker {
-                    let error = await #expect(throws: RedlockError.self) { try await semaphore.acquire(ttl: .seconds(60), waiting: wait) }
+                    let error = await #expect(throws: RedlockError.self) {
+                        try await semaphore.acquire(ttl: .seconds(60), waiting: wait, options: .manual)
+                    }
                     #expect(error?.code == .cancelled)
                 },
                 Worker { try await redlock.lead("held", ttl: .seconds(60)) { _ in } },

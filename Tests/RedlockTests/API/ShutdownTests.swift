@@ -25,7 +25,7 @@ import Testing
                 var iterator = ends.makeAsyncIterator()
                 for _ in holders { if let end = await iterator.next() { earliest = min(earliest, end) } }
                 let waiters = holders.indices.map { number in
-                    Task { try await next.acquire("r\(number)", ttl: .seconds(20), waiting: .seconds(60)) }
+                    Task { try await next.acquire("r\(number)", ttl: .seconds(20), waiting: .seconds(60), options: .manual) }
                 }
                 await fleet.settle()
                 await redlock.shutdown()
@@ -44,7 +44,7 @@ import Testing
 
     @Test func `an extension under way is not accepted after the holder was told`() async throws {
         try await withVirtualClient { fleet, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(20))
+            let lease = try await redlock.acquire("r", ttl: .seconds(20), options: .manual)
             for node in 1...2 { await fleet.pause(node: node) }
             let before = await fleet.commands()
             let extending = Task { try await lease.extend(to: .seconds(60)) }
@@ -63,7 +63,7 @@ import Testing
 
     @Test func `a lease keeps its client, so it can be extended and released`() async throws {
         try await inEachOrder { fleet in
-            let lease = try await Redlock(configuration: fleet.configuration).acquire("r", ttl: .seconds(60))
+            let lease = try await Redlock(configuration: fleet.configuration).acquire("r", ttl: .seconds(60), options: .manual)
             try await lease.extend()
             await lease.release()
             #expect(try #require(fleet.nodesRightNow(holding: "r")) < 2)
@@ -74,7 +74,7 @@ import Testing
         let fleet = try await TestFleet(nodes: 3)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let redlock = try Redlock(configuration: fleet.configuration, eventLoopGroup: group)
-        let lease = try await redlock.acquire("r", ttl: .seconds(60))
+        let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
         let waiter = Task { try await redlock.acquire("r", waiting: .seconds(600)) }
         try await group.shutdownGracefully()
         #expect(await #expect(throws: RedlockError.self) { try await waiter.value }?.code == .shutDown)
@@ -134,7 +134,7 @@ import Testing
                         // for that forever.
                         await Task { while !mayEnd.isSet.load(ordering: .relaxed) { try? await fleet.clock.sleep(for: .milliseconds(10)) } }
                             .value
-                        return lease.isValid
+                        #expect(lease.isValid, "a lease ended before its holder")
                     }
                 }
             }
@@ -145,10 +145,10 @@ import Testing
                 count += 1
                 if count == holders.count { break }
             }
-            let refused = await #expect(throws: RedlockError.self) { try await redlock.acquire("new", ttl: .seconds(10)) }
+            let refused = await #expect(throws: RedlockError.self) { try await redlock.acquire("new", ttl: .seconds(10), options: .manual) }
             #expect(refused?.code == .shutDown)
             mayEnd.isSet.store(true, ordering: .relaxed)
-            for holder in holders { #expect(try await holder.value, "a lease ended before its holder") }
+            for holder in holders { #expect(await #expect(throws: RedlockError.self) { try await holder.value }?.code == .shutDown) }
             await shutdown.value
             for number in holders.indices { #expect(fleet.nodesRightNow(holding: "r\(number)") == 0) }
         }
@@ -162,7 +162,7 @@ import Testing
             let endBefore = lease.validUntil
             let stop = lease.mustStopBy
             #expect(endBefore - stop <= .seconds(5) && lease.validUntil - stop >= .seconds(5))
-            let waiter = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(600)) }
+            let waiter = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(600), options: .manual) }
             let patient = Task { await redlock.shutdown(grace: .seconds(600)) }
             #expect(await lease.waitForLoss() == .shutDown)
             #expect(await #expect(throws: RedlockError.self) { try await waiter.value }?.code == .shutDown)

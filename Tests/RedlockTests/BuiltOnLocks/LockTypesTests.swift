@@ -14,22 +14,22 @@ struct LockTypesTests {
     @Test("readers hold a lock together, and a writer waits for the last of them")
     func sharing() async throws {
         try await withTwoVirtualClients { fleet, one, other in
-            let first = try await one.acquire("catalogue", .shared, ttl: ttl)
-            let second = try #require(try await other.tryAcquire("catalogue", .shared, ttl: ttl))
+            let first = try await one.acquire("catalogue", .shared, ttl: ttl, options: .manual)
+            let second = try #require(try await other.tryAcquire("catalogue", .shared, ttl: ttl, options: .manual))
             #expect(first.mode == .shared && first.fencingToken == 0)
-            let alone = try await other.tryAcquire("catalogue", ttl: ttl)
+            let alone = try await other.tryAcquire("catalogue", ttl: ttl, options: .manual)
             #expect(alone == nil)
-            let writer = Task { try await other.acquire("catalogue", ttl: ttl, waiting: .seconds(40)) }
+            let writer = Task { try await other.acquire("catalogue", ttl: ttl, waiting: .seconds(40), options: .manual) }
             // New readers do not overtake a waiting writer.
             await fleet.advance(by: .seconds(1))
-            #expect(try await one.tryAcquire("catalogue", .shared, ttl: ttl) == nil)
+            #expect(try await one.tryAcquire("catalogue", .shared, ttl: ttl, options: .manual) == nil)
             await first.release()
             try await second.extend()
             #expect(second.isValid)
             await second.release()
             let lease = try await writer.value
             #expect(lease.mode == .exclusive && lease.fencingToken > 0)
-            let reader = try await one.tryAcquire("catalogue", .shared, ttl: ttl)
+            let reader = try await one.tryAcquire("catalogue", .shared, ttl: ttl, options: .manual)
             #expect(reader == nil)
             await lease.release()
         }
@@ -38,7 +38,7 @@ struct LockTypesTests {
     @Test("waiting readers of one process get the lock together, and not one after the other")
     func sharingTogether() async throws {
         try await withTwoVirtualClients { fleet, one, other in
-            let writer = try await other.acquire("catalogue", ttl: ttl)
+            let writer = try await other.acquire("catalogue", ttl: ttl, options: .manual)
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(20)) }
             let started = Shared(0)
             let inside = Shared(0)
@@ -69,11 +69,11 @@ struct LockTypesTests {
     func downgrade() async throws {
         try await withTwoVirtualClients { _, one, other in
             try await one.withLock("catalogue", ttl: ttl) { lease in
-                let before = try await other.tryAcquire("catalogue", .shared, ttl: ttl)
+                let before = try await other.tryAcquire("catalogue", .shared, ttl: ttl, options: .manual)
                 #expect(before == nil)
                 try await lease.downgrade()
                 #expect(lease.mode == .shared && lease.isValid)
-                let reader = try #require(try await other.tryAcquire("catalogue", .shared, ttl: ttl))
+                let reader = try #require(try await other.tryAcquire("catalogue", .shared, ttl: ttl, options: .manual))
                 await reader.release()
                 let error = await #expect(throws: RedlockError.self) {
                     try await one.withLock("catalogue", ttl: ttl, options: .reentrant) { _ in Issue.record("ran without the lock") }
@@ -81,7 +81,7 @@ struct LockTypesTests {
                 #expect(error?.code == .nested && error?.message.contains("release it first") == true)
                 try await one.withLock("catalogue", .shared, ttl: ttl, options: .reentrant) { #expect($0 === lease) }
             }
-            let next = try await other.tryAcquire("catalogue", ttl: ttl)
+            let next = try await other.tryAcquire("catalogue", ttl: ttl, options: .manual)
             #expect(next != nil)
             await next?.release()
         }
@@ -98,7 +98,7 @@ struct LockTypesTests {
             let refused = try await other.tryAcquire(["x", "c"], ttl: ttl)
             #expect(refused == nil)
             // The locks that the call did get were rolled back.
-            let free = try await one.tryAcquire("x", ttl: ttl)
+            let free = try await one.tryAcquire("x", ttl: ttl, options: .manual)
             #expect(free != nil)
             await free?.release()
             let token = lease.fencingToken
@@ -162,17 +162,21 @@ struct LockTypesTests {
                 try await group.waitForAll()
             }
             let semaphore = one.semaphore("reports", permits: 2)
-            let first = try await semaphore.tryAcquire(ttl: ttl)
-            let second = try await semaphore.tryAcquire(ttl: ttl)
+            let first = try await semaphore.tryAcquire(ttl: ttl, options: .manual)
+            let second = try await semaphore.tryAcquire(ttl: ttl, options: .manual)
             #expect(Set([first?.slot, second?.slot]) == [0, 1])
-            let third = try await semaphore.tryAcquire(ttl: ttl)
+            let third = try await semaphore.tryAcquire(ttl: ttl, options: .manual)
             #expect(third == nil)
             await first?.lease.release()
             await second?.lease.release()
             for permits in [Int.min, 0, .max] {
                 let none = one.semaphore("reports", permits: permits)
-                #expect(await #expect(throws: RedlockError.self) { try await none.acquire(ttl: ttl) }?.code == .invalidConfiguration)
-                #expect(await #expect(throws: RedlockError.self) { try await none.tryAcquire(ttl: ttl) }?.code == .invalidConfiguration)
+                #expect(
+                    await #expect(throws: RedlockError.self) { try await none.acquire(ttl: ttl, options: .manual) }?.code
+                        == .invalidConfiguration)
+                #expect(
+                    await #expect(throws: RedlockError.self) { try await none.tryAcquire(ttl: ttl, options: .manual) }?.code
+                        == .invalidConfiguration)
             }
         }
     }
@@ -183,7 +187,7 @@ struct LockTypesTests {
     func firstWait() async throws {
         try await withTwoVirtualClients { fleet, one, other in
             let roundTrip = Duration.milliseconds(20)
-            let held = try await one.acquire("job", ttl: ttl)
+            let held = try await one.acquire("job", ttl: ttl, options: .manual)
             for node in 1...3 { await fleet.delay(node: node, by: roundTrip) }
             let waiter = Task { try await other.withLock("job") { fleet.elapsed } }
             await fleet.advance(by: roundTrip * 3)
@@ -201,9 +205,9 @@ struct LockTypesTests {
             try await one.withLock("nightly", ttl: .milliseconds(100), options: .extending(atLeast: .seconds(2))) { _ in }
             #expect(fleet.elapsed == .zero)
             await fleet.advance(by: .milliseconds(1_990))
-            let early = try await other.tryAcquire("nightly", ttl: ttl)
+            let early = try await other.tryAcquire("nightly", ttl: ttl, options: .manual)
             #expect(early == nil)
-            let lease = try await other.acquire("nightly", ttl: ttl, waiting: .seconds(50))
+            let lease = try await other.acquire("nightly", ttl: ttl, waiting: .seconds(50), options: .manual)
             #expect(fleet.elapsed >= .seconds(2) && fleet.elapsed < .seconds(4))
             await lease.release()
             let error = await #expect(throws: RedlockError.self) {
@@ -245,7 +249,7 @@ struct LockTypesTests {
         try await withTwoVirtualClients { fleet, one, other in
             let options = LeaseOptions(extendsItself: true, atLeast: .seconds(50))
             // One of two is taken, so the other one is of no use.
-            let held = try await other.acquire("b", ttl: ttl)
+            let held = try await other.acquire("b", ttl: ttl, options: .manual)
             let none = try await one.tryAcquire(["a", "b"], ttl: ttl, options: options)
             #expect(none == nil)
             let error = await #expect(throws: RedlockError.self) {
@@ -257,7 +261,7 @@ struct LockTypesTests {
             // While all permits are taken, this waits for all of them. When two come free, it keeps one.
             let permits = one.semaphore("reports", permits: 2)
             var taken: [Lease] = []
-            for slot in 0..<2 { taken.append(try await other.acquire("reports#\(slot)", ttl: ttl)) }
+            for slot in 0..<2 { taken.append(try await other.acquire("reports#\(slot)", ttl: ttl, options: .manual)) }
             let waiting = Task { try await permits.acquire(ttl: ttl, waiting: .seconds(40), options: options) }
             await fleet.settle()
             for lease in taken { await lease.release() }
@@ -272,7 +276,7 @@ struct LockTypesTests {
         try await withTwoVirtualClients { _, one, other in
             try await one.withLock("nightly", ttl: .seconds(1), options: .extending(atLeast: .seconds(50))) { _ in }
             await one.shutdown()
-            let early = try await other.tryAcquire("nightly", ttl: ttl)
+            let early = try await other.tryAcquire("nightly", ttl: ttl, options: .manual)
             #expect(early == nil)
         }
     }
@@ -282,7 +286,7 @@ struct LockTypesTests {
         try await withTwoVirtualClients { fleet, one, other in
             try await one.withLock("nightly", ttl: .seconds(50), options: .extending(atLeast: .seconds(1))) { _ in }
             await one.shutdown()
-            let lease = try await other.acquire("nightly", ttl: ttl, waiting: .seconds(40))
+            let lease = try await other.acquire("nightly", ttl: ttl, waiting: .seconds(40), options: .manual)
             #expect(fleet.elapsed >= .seconds(1) && fleet.elapsed < .seconds(3))
             await lease.release()
         }
@@ -416,7 +420,7 @@ struct LockTypesTests {
             let redlock = try Redlock(configuration: configuration)
             var leaders = other.leader(of: "scheduler", every: .milliseconds(10)).makeAsyncIterator()
             #expect(try await leaders.next() == .some(nil))
-            let lease = try await redlock.acquire("scheduler", ttl: ttl)
+            let lease = try await redlock.acquire("scheduler", ttl: ttl, options: .manual)
             let leader = try await leaders.next()
             #expect(leader??.name == "web-1" && leader??.fencingToken == lease.fencingToken)
             await lease.release()

@@ -17,21 +17,14 @@ import Testing
 
     @Test func `a body that never suspends is cancelled when its lease ends, and its caller is not`() async throws {
         try await withClient { _, redlock in
-            let validUntil = Shared<ContinuousClock.Instant?>(nil)
             let options = LeaseOptions(extendsItself: false, safetyMargin: .milliseconds(1_500))
-            do {
-                let result = try await redlock.withLock("job", ttl: .seconds(3), options: options) { lease in
-                    validUntil.withLock { $0 = .now + lease.remainingValidity }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job", ttl: .seconds(3), options: options) { lease in
                     #expect(Self.spinUntilCancelled())
                     #expect(lease.remainingValidity < .seconds(2), "it was cancelled long before the safety margin")
-                    return "stopped"
                 }
-                #expect(result == "stopped")
-            } catch RedlockError.lost {
-                // A busy machine can use up the safety margin.
-                let end = try #require(validUntil.withLock { $0 })
-                #expect(ContinuousClock.now >= end, "the result of a body that stopped in time must stand")
             }
+            #expect(error?.code == .lost)
             #expect(!Task.isCancelled)
         }
     }

@@ -14,7 +14,7 @@ import Testing
                 if round % 20 == 0 { await fleet.pause(node: round / 20 % 3 + 1) }
                 if round % 20 == 10 { await fleet.resume(node: round / 20 % 3 + 1) }
                 let task = Task {
-                    let lease = try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60))
+                    let lease = try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(60), options: .manual)
                     try? await fleet.clock.sleep(for: .microseconds(round * 7))
                     await lease.release()
                 }

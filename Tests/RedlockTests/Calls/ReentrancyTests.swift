@@ -100,7 +100,9 @@ import Testing
                     try await redlock.withLock("r", ttl: .seconds(60), options: .reentrant) { lease in
                         inside.finish()
                         for await _ in proceed {}
-                        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(60)) }
+                        let error = await #expect(throws: RedlockError.self) {
+                            try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
+                        }
                         #expect(error?.code == .nested, "it waited for itself")
                         let isSame = try await redlock.withLock("r", ttl: .seconds(60), options: .reentrant) { $0 === lease }
                         return isSame && lease.isValid
@@ -122,7 +124,7 @@ import Testing
                 let entered = Mutex(false)
                 let result = try await redlock.withLock("r", ttl: .seconds(10)) { outer in
                     await outer.release()
-                    let theirs = try await other.acquire("r", ttl: .seconds(10))
+                    let theirs = try await other.acquire("r", ttl: .seconds(10), options: .manual)
                     let error = await #expect(throws: RedlockError.self) {
                         try await redlock.withLock("r", ttl: .seconds(10), options: .reentrant) { _ in entered.withLock { $0 = true } }
                     }

@@ -98,7 +98,7 @@ import CoreMetrics
             isWritten.withLock { $0 = true }
         }
         let redlock = try Redlock(configuration: fleet.configuration, logger: Logger(label: "test") { _ in handler })
-        try await redlock.withLock("r") { await fleet.wipe(node: 1) }
+        await #expect(throws: RedlockError.self) { try await redlock.withLock("r") { await fleet.wipe(node: 1) } }
         let start = ContinuousClock.now
         let shutdown = Task { await redlock.shutdown() }
         if isCancelled { shutdown.cancel() }
@@ -147,7 +147,9 @@ import CoreMetrics
             #expect(calls.withLock { $0 } == 1)
             // The third node's report says why it is missing.
             for node in 1...2 { await fleet.kill(node: node) }
-            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(1), waiting: .zero) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.acquire("r", ttl: .seconds(1), waiting: .zero, options: .manual)
+            }
             #expect(error?.nodes.last?.reason?.hasPrefix("cannot be logged in to: the credentials provider ") == true)
             gate.open()
         }

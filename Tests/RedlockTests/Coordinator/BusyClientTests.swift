@@ -16,7 +16,7 @@ import Testing
             let held = try await redlock.acquire("held", ttl: ttl, options: .extending)
             let startedAt = fleet.elapsed
             let leases = try await withThrowingTaskGroup(of: Lease?.self) { group in
-                for number in 0..<300 { group.addTask { try await redlock.tryAcquire("r\(number)", ttl: .seconds(60)) } }
+                for number in 0..<300 { group.addTask { try await redlock.tryAcquire("r\(number)", ttl: .seconds(60), options: .manual) } }
                 return try await group.reduce(into: []) { $0.append($1) }
             }
             #expect(fleet.elapsed - startedAt > ttl * 2 && leases.allSatisfy { $0 != nil })

@@ -13,7 +13,7 @@ import Testing
         // An event loop that no other test shares.
         let loops = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let redlock = try Redlock(configuration: fleet.configuration, eventLoopGroup: loops)
-        let held = try await redlock.acquire("held", ttl: .seconds(50))
+        let held = try await redlock.acquire("held", ttl: .seconds(50), options: .manual)
         let isWaiting = Shared(false)
         let handlerResult = Shared<DispatchTimeoutResult?>(nil)
         let (handlerStarts, handlerStart) = AsyncStream.makeStream(of: Void.self)

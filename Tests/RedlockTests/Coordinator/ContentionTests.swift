@@ -14,20 +14,20 @@ import Testing
         }
         try await withVirtualClient(configure) { fleet, mine in
             try await withClient(of: fleet, { $0.fencing = fencing }) { theirs in
-                let lease = try await mine.acquire("r", ttl: .seconds(60))
-                #expect(try await theirs.tryAcquire("r", ttl: .seconds(30)) == nil)
+                let lease = try await mine.acquire("r", ttl: .seconds(60), options: .manual)
+                #expect(try await theirs.tryAcquire("r", ttl: .seconds(30), options: .manual) == nil)
                 for waiting: Duration in [.zero, .milliseconds(50)] {
                     let error = await #expect(throws: RedlockError.self) {
-                        try await theirs.acquire("r", ttl: .seconds(30), waiting: waiting)
+                        try await theirs.acquire("r", ttl: .seconds(30), waiting: waiting, options: .manual)
                     }
                     #expect(error?.code == .contended)
                     #expect(error?.message == "\"r\" is held by nightly@web-3:4711; try again later")
                     #expect(error?.nodes.count == 3 && (error?.nodes.count { $0.outcome == .refused } ?? 0) >= 2)
                 }
                 await lease.release()
-                let next = try await theirs.acquire("r", ttl: .seconds(60), waiting: .seconds(30))
+                let next = try await theirs.acquire("r", ttl: .seconds(60), waiting: .seconds(30), options: .manual)
                 #expect(!fencing || next.fencingToken > lease.fencingToken)
-                #expect(try await mine.tryAcquire("r", ttl: .seconds(30)) == nil)
+                #expect(try await mine.tryAcquire("r", ttl: .seconds(30), options: .manual) == nil)
                 await next.release()
             }
         }
@@ -39,7 +39,10 @@ import Testing
             // Two clients with two nodes each. Neither has a quorum.
             try await withClient(of: fleet, { $0.nodes = Array($0.nodes[0...1]) }) { one in
                 try await withClient(of: fleet, { $0.nodes = Array($0.nodes[2...3]) }) { other in
-                    let leases = [try await one.acquire("r", ttl: .seconds(1)), try await other.acquire("r", ttl: .seconds(1))]
+                    let leases = [
+                        try await one.acquire("r", ttl: .seconds(1), options: .manual),
+                        try await other.acquire("r", ttl: .seconds(1), options: .manual),
+                    ]
                     try await redlock.withLock("r", waiting: .zero) { #expect($0.isValid) }
                     for lease in leases { await lease.release() }
                 }
@@ -53,13 +56,15 @@ import Testing
         try await inEachOrder { fleet in
             let holder = try await fleet.connectedClient()
             let redlock = try await fleet.connectedClient()
-            let lease = try await holder.acquire("r", ttl: .seconds(30))
+            let lease = try await holder.acquire("r", ttl: .seconds(30), options: .manual)
             for node in 1...3 { await fleet.pause(node: node) }
-            let first = TimedCall(in: fleet) { try await redlock.acquire("r", mode, ttl: .seconds(30), waiting: .seconds(10)) }
+            let first = TimedCall(in: fleet) {
+                try await redlock.acquire("r", mode, ttl: .seconds(30), waiting: .seconds(10), options: .manual)
+            }
             await fleet.settle()
             let release = Task { await lease.release() }
             await fleet.settle()
-            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10)) }
+            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10), options: .manual) }
             await fleet.settle()
             for node in 1...3 { await fleet.resume(node: node) }
             await release.value
@@ -79,9 +84,11 @@ import Testing
         try await inEachOrder { fleet in
             let redlock = try await fleet.connectedClient()
             for node in 1...3 { await fleet.pause(node: node) }
-            let first = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(1)) }
+            let first = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(1), options: .manual) }
             await fleet.settle()
-            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .milliseconds(10)) }
+            let second = TimedCall(in: fleet) {
+                try await redlock.acquire("r", ttl: .seconds(30), waiting: .milliseconds(10), options: .manual)
+            }
             await fleet.advance(by: .seconds(3))
             #expect([first.outcome, second.outcome] == [.failed(.unreachable), .failed(.unreachable)])
             await redlock.shutdown(grace: .zero)
@@ -92,11 +99,11 @@ import Testing
         try await inEachOrder { fleet in
             let redlock = try await fleet.connectedClient()
             for node in 1...3 { await fleet.pause(node: node) }
-            let first = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10)) }
+            let first = Task { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10), options: .manual) }
             await fleet.settle()
-            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10)) }
+            let second = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(10), options: .manual) }
             await fleet.settle()
-            let third = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(1)) }
+            let third = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(30), waiting: .seconds(1), options: .manual) }
             await fleet.settle()
             first.cancel()
             await fleet.settle()
@@ -168,7 +175,7 @@ import Testing
                     group.addTask {
                         started.withLock { $0 += 1 }
                         do throws(RedlockError) {
-                            _ = try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(40))
+                            _ = try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(40), options: .manual)
                             return nil
                         } catch {
                             return error.code

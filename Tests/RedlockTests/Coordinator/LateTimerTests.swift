@@ -33,7 +33,7 @@ import Testing
 
     @Test func `a holder is told when the machine wakes, and not when the timer would have come`() async throws {
         try await withSuspension { fleet, suspension, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(60))
+            let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
             await fleet.settle()
             suspension.pass(.seconds(120))
             #expect(!lease.isValid)

@@ -10,7 +10,7 @@ import Testing
     @Test(arguments: [1, 8, 20])
     func `the lock is free within a quarter of the fault's length after it`(seconds: Int) async throws {
         try await withVirtualClient({ $0.attemptTimeout = .milliseconds(500) }) { fleet, redlock in
-            let lease = try await redlock.acquire("a", ttl: .seconds(60))
+            let lease = try await redlock.acquire("a", ttl: .seconds(60), options: .manual)
             await fleet.complain(Self.clusterDown)
             await lease.release()
             await fleet.advance(by: .seconds(seconds) - fleet.elapsed)
@@ -28,7 +28,7 @@ import Testing
             await fleet.take("taken")
             for _ in 0..<8 { #expect(try await redlock.tryAcquire("taken") == nil) }
             await fleet.delay(node: 1, by: .milliseconds(100))
-            let acquiring = Task { try await redlock.tryAcquire("a", ttl: .seconds(60)) }
+            let acquiring = Task { try await redlock.tryAcquire("a", ttl: .seconds(60), options: .manual) }
             await fleet.advance(by: .milliseconds(50))
             await fleet.complain("BUSY Redis is busy running a script.")
             let error = await #expect(throws: RedlockError.self) { try await acquiring.value }
@@ -43,7 +43,7 @@ import Testing
 
     @Test func `a shutdown sends a rejected release once more, although its timer is far away`() async throws {
         try await withVirtualClient({ $0.attemptTimeout = .milliseconds(100) }) { fleet, redlock in
-            let lease = try await redlock.acquire("a", ttl: .seconds(60))
+            let lease = try await redlock.acquire("a", ttl: .seconds(60), options: .manual)
             await fleet.complain(Self.clusterDown)
             await lease.release()
             await fleet.advance(by: .seconds(20))

@@ -16,7 +16,9 @@ import Testing
             let held = try await fleet.connectedClient().acquire(kind.locks[0])
             let waiter = Task { try await kind.run(on: victim, ttl: .seconds(30), waiting: .seconds(60), options: .extending) { _ in } }
             await fleet.advance(by: .seconds(1))
-            let call = TimedCall(in: fleet) { try await next.acquire(kind.locks[0], ttl: .seconds(30), waiting: .seconds(60)) }
+            let call = TimedCall(in: fleet) {
+                try await next.acquire(kind.locks[0], ttl: .seconds(30), waiting: .seconds(60), options: .manual)
+            }
             await fleet.advance(by: .seconds(1))
             await fleet.pause(victim)
             await held.release()

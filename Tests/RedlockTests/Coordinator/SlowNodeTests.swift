@@ -9,7 +9,7 @@ import Testing
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()
             await fleet.take("r")
-            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(60)) }
+            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(60), options: .manual) }
             await fleet.advance(by: .seconds(6))
             let start = await fleet.commands()
             await fleet.advance(by: .seconds(2))
@@ -30,7 +30,7 @@ import Testing
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient()
             await fleet.take("r")
-            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(60)) }
+            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(10), waiting: .seconds(60), options: .manual) }
             await fleet.advance(by: .seconds(1))
             for node in 1...3 { await fleet.delay(node: node, by: .milliseconds(700)) }
             await fleet.free("r")
@@ -49,7 +49,7 @@ import Testing
                 configuration.maxTTL = .seconds(4)
             }
             await fleet.take("r")
-            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(4), waiting: .seconds(60)) }
+            let call = TimedCall(in: fleet) { try await redlock.acquire("r", ttl: .seconds(4), waiting: .seconds(60), options: .manual) }
             await fleet.advance(by: .seconds(1))
             await fleet.delay(node: 1, by: .milliseconds(delayInMilliseconds))
             await fleet.advance(by: .milliseconds(1_600))

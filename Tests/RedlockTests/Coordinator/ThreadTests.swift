@@ -11,8 +11,8 @@ import Testing
     @Test func `resources on many coordinators exclude each other as on one`() async throws {
         try await withClient({ $0.lanes = 4 }) { _, redlock in
             var leases: [Lease] = []
-            for index in 0..<20 { leases.append(try await redlock.acquire("r\(index)", ttl: .seconds(50))) }
-            for index in 0..<20 { #expect(try await redlock.tryAcquire("r\(index)", ttl: .seconds(50)) == nil) }
+            for index in 0..<20 { leases.append(try await redlock.acquire("r\(index)", ttl: .seconds(50), options: .manual)) }
+            for index in 0..<20 { #expect(try await redlock.tryAcquire("r\(index)", ttl: .seconds(50), options: .manual) == nil) }
             for lease in leases { await lease.release() }
         }
     }
@@ -23,7 +23,8 @@ import Testing
                 for task in 0..<20 {
                     group.addTask(executorPreference: redlock.executor) {
                         for _ in 0..<3 {
-                            let lease = try await redlock.acquire("r\(task % 5)", ttl: .seconds(30), waiting: .seconds(50))
+                            let lease = try await redlock.acquire(
+                                "r\(task % 5)", ttl: .seconds(30), waiting: .seconds(50), options: .manual)
                             guard lease.isValid else { return false }
                             await lease.release()
                         }
@@ -41,7 +42,7 @@ import Testing
         let redlock = try Redlock(configuration: fleet.configuration, eventLoopGroup: loops)
         let isOnLoop = try await redlock.withLock("stock", ttl: .seconds(10)) { _ in loops.next().inEventLoop }
         #expect(!isOnLoop, "a body that blocks would stop the extensions")
-        let lease = try await redlock.acquire("kept", ttl: .seconds(60))
+        let lease = try await redlock.acquire("kept", ttl: .seconds(60), options: .manual)
         await redlock.shutdown(grace: .zero)
         let answer = try await loops.next().submit { 42 }.get()
         #expect(answer == 42)
@@ -49,7 +50,7 @@ import Testing
         // Whatever is asked of the client now has an answer, although nothing runs it any more.
         await lease.release()
         #expect(!lease.isValid)
-        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("stock", ttl: .seconds(10)) }
+        let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("stock", ttl: .seconds(10), options: .manual) }
         #expect(error?.code == .shutDown)
         await redlock.shutdown()
     }

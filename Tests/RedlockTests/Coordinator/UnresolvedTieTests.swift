@@ -11,7 +11,7 @@ import Testing
         var leases: [Lease] = []
         for node in 1...2 {
             let rival = try await fleet.connectedClient { $0.nodes = [$0.nodes[node]] }
-            leases.append(try await rival.acquire(resource, ttl: ttl))
+            leases.append(try await rival.acquire(resource, ttl: ttl, options: .manual))
         }
         return leases
     }
@@ -126,7 +126,7 @@ import Testing
         try await inEachOrder { fleet in
             let holder = try await fleet.connectedClient { $0.nodes = Array($0.nodes[0...1]) }
             let redlock = try await fleet.connectedClient()
-            let lease = try await holder.acquire("r", ttl: .seconds(30))
+            let lease = try await holder.acquire("r", ttl: .seconds(30), options: .manual)
             for node in 2...3 { await fleet.delay(node: node, by: .milliseconds(roundTripMs)) }
             if isFrozen { await fleet.pause(node: 1) } else { await fleet.kill(node: 1) }
             #expect(try await redlock.tryAcquire("r") == nil)

@@ -21,7 +21,7 @@ import Tracing
     /// Grants, refuses, extends, loses and drops leases, and lets a node fail.
     private func exercise(_ redlock: Redlock, _ fleet: TestFleet, _ calls: CallLog) async throws {
         _ = try await redlock.withLock("result", waiting: .seconds(50)) { _ in Witness("result", calls) }
-        let held = try await redlock.acquire("held", ttl: .seconds(50))
+        let held = try await redlock.acquire("held", ttl: .seconds(50), options: .manual)
         #expect(try await redlock.tryAcquire("held") == nil)
         try await held.extend()
         await held.release()

@@ -22,20 +22,20 @@ struct WithoutScriptsTests {
     @Test("A lock is taken, extended and released, and others wait for it")
     func lock() async throws {
         try await withClient { fleet, redlock in
-            let lease = try await redlock.acquire("job", ttl: .seconds(10))
+            let lease = try await redlock.acquire("job", ttl: .seconds(10), options: .manual)
             let end = fleet.end(of: lease)
             await fleet.advance(by: .seconds(1))
             try await lease.extend()
             #expect(fleet.end(of: lease) == end + .seconds(1) && lease.fencingToken == 0)
-            #expect(try await redlock.tryAcquire("job", ttl: .seconds(10)) == nil)
-            let waiting = Task { try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(30)) }
+            #expect(try await redlock.tryAcquire("job", ttl: .seconds(10), options: .manual) == nil)
+            let waiting = Task { try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(30), options: .manual) }
             await lease.release()
             let next = try await waiting.value
             #expect(next.isValid)
             await next.release()
             #expect(try #require(fleet.nodesRightNow(holding: "job")) < 2, "a majority has deleted it")
             // Free at once, and not when an expiry comes.
-            let last = try await redlock.tryAcquire("job", ttl: .seconds(10))
+            let last = try await redlock.tryAcquire("job", ttl: .seconds(10), options: .manual)
             #expect(last != nil)
             await last?.release()
         }
@@ -44,7 +44,7 @@ struct WithoutScriptsTests {
     @Test("Neither an extension nor a release touches another client's key, and the holder is told")
     func taken() async throws {
         try await withClient { fleet, redlock in
-            let lease = try await redlock.acquire("job", ttl: .seconds(10))
+            let lease = try await redlock.acquire("job", ttl: .seconds(10), options: .manual)
             await fleet.take("job")
             let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
             #expect(error?.code == .lost && !lease.isValid)
@@ -56,7 +56,7 @@ struct WithoutScriptsTests {
     @Test("A lock that was deleted is not stored again")
     func deleted() async throws {
         try await withClient { fleet, redlock in
-            let lease = try await redlock.acquire("job", ttl: .seconds(10))
+            let lease = try await redlock.acquire("job", ttl: .seconds(10), options: .manual)
             for node in 1...3 { await fleet.wipe(node: node) }
             let error = await #expect(throws: RedlockError.self) { try await lease.extend() }
             #expect(error?.code == .lost)
@@ -73,10 +73,10 @@ struct WithoutScriptsTests {
                     error?.code == .invalidConfiguration && error?.message.contains("needs scripts") == true, "\(error.debugDescription)")
                 #expect(error?.message.contains("fencing") == false, "it is off already")
             }
-            await refuses { _ = try await redlock.acquire("a", .shared, ttl: .seconds(10)) }
+            await refuses { _ = try await redlock.acquire("a", .shared, ttl: .seconds(10), options: .manual) }
             await refuses { try await redlock.lead("a", ttl: .seconds(10)) { _ in } }
             #expect(await fleet.nodes(holding: "a") == 0)
-            let lease = try await redlock.acquire("a", ttl: .seconds(10))
+            let lease = try await redlock.acquire("a", ttl: .seconds(10), options: .manual)
             await refuses { try await lease.downgrade() }
             await refuses { try await lease.extend(to: .seconds(20)) }
             #expect(lease.isValid && lease.mode == .exclusive)
@@ -84,7 +84,7 @@ struct WithoutScriptsTests {
             // The rest of the family is made of plain locks.
             let both = try await redlock.acquire(["a", "b"], ttl: .seconds(10))
             await both.release()
-            let permit = try await redlock.semaphore("s", permits: 2).acquire(ttl: .seconds(10))
+            let permit = try await redlock.semaphore("s", permits: 2).acquire(ttl: .seconds(10), options: .manual)
             await permit.lease.release()
         }
     }
@@ -98,12 +98,12 @@ struct WithoutScriptsTests {
             configuration.fencing = false
             let plain = try Redlock(configuration: configuration)
 
-            let first = try await scripted.acquire("job", ttl: .seconds(10))
-            #expect(try await plain.tryAcquire("job", ttl: .seconds(10)) == nil)
+            let first = try await scripted.acquire("job", ttl: .seconds(10), options: .manual)
+            #expect(try await plain.tryAcquire("job", ttl: .seconds(10), options: .manual) == nil)
             await first.release()
-            let second = try await plain.acquire("job", ttl: .seconds(10), waiting: .seconds(30))
-            let waiting = Task { try await scripted.acquire("job", ttl: .seconds(10), waiting: .seconds(30)) }
-            #expect(try await scripted.tryAcquire("job", .shared, ttl: .seconds(10)) == nil)
+            let second = try await plain.acquire("job", ttl: .seconds(10), waiting: .seconds(30), options: .manual)
+            let waiting = Task { try await scripted.acquire("job", ttl: .seconds(10), waiting: .seconds(30), options: .manual) }
+            #expect(try await scripted.tryAcquire("job", .shared, ttl: .seconds(10), options: .manual) == nil)
             await second.release()
             let third = try await waiting.value
             #expect(third.isValid)

@@ -32,9 +32,9 @@ struct MetricsTests {
         let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: fleet.configuration) }
         try await report("all connections", in: fleet) { fleet.urls.allSatisfy { connections($0) == 1 } }
 
-        let lease = try await redlock.acquire("job", ttl: .seconds(60))
-        #expect(try await redlock.tryAcquire("job", ttl: .seconds(60)) == nil)
-        let waiting = Task { try await redlock.acquire("job", ttl: .seconds(60), waiting: .seconds(60)) }
+        let lease = try await redlock.acquire("job", ttl: .seconds(60), options: .manual)
+        #expect(try await redlock.tryAcquire("job", ttl: .seconds(60), options: .manual) == nil)
+        let waiting = Task { try await redlock.acquire("job", ttl: .seconds(60), waiting: .seconds(60), options: .manual) }
         try await report("one client holds, and one waits", in: fleet) {
             ["redlock_waiting", "redlock_held"].allSatisfy { metrics.meters(label: $0).first?.lastValue == 1 }
         }
@@ -139,7 +139,7 @@ struct MetricsTests {
             var configuration = fleet.configuration
             configuration.lanes = 2
             let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: configuration) }
-            await (try redlock.acquire("job", ttl: .seconds(60))).release()
+            await (try redlock.acquire("job", ttl: .seconds(60), options: .manual)).release()
             await fleet.alter(node: 2) { server, now in _ = server.node.apply(.flush, at: now) }
             try await report("the pause", in: fleet) { pauses() > 0 }
             await redlock.shutdown()

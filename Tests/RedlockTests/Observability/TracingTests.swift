@@ -50,8 +50,8 @@ struct TracingTests {
     @Test("A lock that is taken is no error, and one that is lost is")
     func outcomes() async throws {
         try await withClient { fleet, redlock, tracer in
-            let lease = try await redlock.acquire("job", ttl: .seconds(60))
-            #expect(try await redlock.tryAcquire("job", ttl: .seconds(60)) == nil)
+            let lease = try await redlock.acquire("job", ttl: .seconds(60), options: .manual)
+            #expect(try await redlock.tryAcquire("job", ttl: .seconds(60), options: .manual) == nil)
             let refused = try #require(tracer.popFinishedSpans().last)
             #expect(refused.attributes.get("redlock.outcome") == .string("contended"))
             #expect(refused.status == nil)

@@ -105,17 +105,14 @@ struct WarningTests {
         try await inEachOrder { fleet in
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
-            do {
-                let result = try await redlock.withLock("job", ttl: .seconds(2)) { _ in
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.withLock("job", ttl: .seconds(2)) { _ in
                     for node in 1...2 { await fleet.kill(node: node) }
                     try? await fleet.clock.sleep(for: .seconds(60))
                     if overstays { await fleet.advance(by: .seconds(1)) }
-                    return "partial"
                 }
-                #expect(result == "partial" && !overstays)
-            } catch RedlockError.lost {
-                #expect(overstays)
             }
+            #expect(error?.code == .lost)
             #expect(redlock.statistics.lost == 1)
             #expect(log.count("a holder was told to stop") > 0)
             if overstays { #expect(log.count("a lease ended before") > 0) }
@@ -149,7 +146,7 @@ struct WarningTests {
         try await inEachOrder { fleet in
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
-            _ = try await redlock.acquire("report", ttl: .seconds(60))
+            _ = try await redlock.acquire("report", ttl: .seconds(60), options: .manual)
             #expect(await fleet.nodes(holding: "report") == 0)
             #expect(log.lines.contains { $0.contains("dropped without a release") && $0.contains("report") && $0.contains("atLeast") })
             await redlock.shutdown()

@@ -11,7 +11,7 @@ struct TestFleetTests {
         try await withClient { fleet, redlock in
             let first = try await redlock.withLock("stock", ttl: .seconds(10)) { lease in
                 #expect(await fleet.nodes(holding: "stock") >= 2)
-                let other = try await redlock.tryAcquire("other", ttl: .seconds(10))
+                let other = try await redlock.tryAcquire("other", ttl: .seconds(10), options: .manual)
                 #expect(other != nil)
                 await other?.release()
                 return lease.fencingToken
@@ -26,9 +26,9 @@ struct TestFleetTests {
     func taken() async throws {
         try await withClient { fleet, redlock in
             await fleet.take("job")
-            let refused = try await redlock.tryAcquire("job", ttl: .seconds(10))
+            let refused = try await redlock.tryAcquire("job", ttl: .seconds(10), options: .manual)
             #expect(refused == nil)
-            let waiting = Task { try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(30)) }
+            let waiting = Task { try await redlock.acquire("job", ttl: .seconds(10), waiting: .seconds(30), options: .manual) }
             await fleet.free("job")
             let lease = try await waiting.value
             #expect(lease.isValid)
@@ -41,7 +41,7 @@ struct TestFleetTests {
     @Test("A shared lock can be force-released, and its readers lose it")
     func shared() async throws {
         try await withClient { fleet, redlock in
-            let reader = try await redlock.acquire("catalogue", .shared, ttl: .seconds(10))
+            let reader = try await redlock.acquire("catalogue", .shared, ttl: .seconds(10), options: .manual)
             try await spread(reader, in: fleet)
             await fleet.free("catalogue")
             #expect(await fleet.nodes(holding: "catalogue") == 0)
@@ -59,7 +59,7 @@ struct TestFleetTests {
         await fleet.kill(0)
         await fleet.kill(node: 5)
         await fleet.kill(4)
-        let lease = try await redlock.acquire("job", ttl: .seconds(60))
+        let lease = try await redlock.acquire("job", ttl: .seconds(60), options: .manual)
         await fleet.kill(node: 1)
         try await lease.extend()
         await fleet.pause(1)
@@ -77,7 +77,9 @@ struct TestFleetTests {
             await fleet.delay(node: 3, by: .milliseconds(20))
             try await redlock.withLock("job", ttl: .seconds(10)) { #expect($0.isValid) }
             await fleet.kill(node: 4)
-            let outage = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            let outage = await #expect(throws: RedlockError.self) {
+                try await redlock.tryAcquire("job", ttl: .seconds(1), options: .manual)
+            }
             #expect(outage?.code == .unreachable)
             await fleet.resume(node: 2)
             try await redlock.withLock("job", ttl: .seconds(10), waiting: .seconds(30)) { #expect($0.isValid) }
@@ -86,7 +88,7 @@ struct TestFleetTests {
             await fleet.wipe(node: 5)
             try await redlock.withLock("job", ttl: .seconds(10), waiting: .seconds(30)) { #expect($0.isValid) }
             await fleet.kill(node: 5)
-            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1)) }
+            let error = await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("job", ttl: .seconds(1), options: .manual) }
             #expect(error?.code == .unreachable, "nodes 1 and 2 and the restarted one are no quorum")
         }
     }

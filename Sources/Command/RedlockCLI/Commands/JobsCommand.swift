@@ -161,18 +161,7 @@ struct JobsCommand: AsyncParsableCommand {
     }
 
     private func make(_ change: JobChange, to name: String, _ deployment: Deployment) async throws {
-        var configuration = deployment.configuration
-        configuration.connection.clientName = "redlock-cli"
-        let redlock = try Redlock.withoutLogging(configuration)
-        let outcome: JobChange.Outcome
-        do {
-            outcome = try await redlock.change(job: name, change, waiting: configuration.waitingForNodes ?? configuration.waiting)
-        } catch {
-            await redlock.shutdown()
-            let reasons = error.nodes.filter { $0.reason != nil }.map { "  \($0)" }
-            throw CommandFailure(status: ExitStatus.unavailable, messages: [error.message] + reasons)
-        }
-        await redlock.shutdown()
+        let outcome = try await deployment.change(job: name, change)
         var report = JobChangeReport(name, change, outcome, template: deployment.commandTemplate)
         if change == .retire, !report.isRefused {
             report.note = JobPersistence.note(on: await NodeConnections(deployment).query { _, _ in }, of: deployment)
@@ -248,6 +237,7 @@ struct JobChangeReport: Report {
                 case .repair: "the record is repaired; the job runs when its next period begins, or with --run-now"
                 case .retire: "retired; \(starter) skips it until --resume"
                 case .resume: "resumed; the job runs when its schedule says so"
+                case .reopen: "`redlock run --once-per` can run the job again in this period"
                 }
         case .unchanged(let record) where change == .runNow && record.cron != nil:
             verdict = .unchanged
@@ -262,6 +252,7 @@ struct JobChangeReport: Report {
                 case .repair: "nothing to repair: the record is not from the future"
                 case .retire: "retired already"
                 case .resume: "not retired"
+                case .reopen: "no completed run keeps the job from running"
                 }
         case .damaged:
             verdict = .unchanged

@@ -21,7 +21,8 @@ struct ReleaseCommand: AsyncParsableCommand {
             If the old holder has a fencing token, the output explains how to get a higher one. Pass the higher token to your data store, \
             so that the store rejects the old holder's writes.
 
-            --force also ends a cooldown left by --at-least or --once-per, so that a job can run again.
+            --force also ends a cooldown left by --at-least or --once-per, so that a job can run again. With --once-per, that includes \
+            a job that is skipped because its record says that it has completed.
 
             --token releases the lock only if it is held with that lock token. Use it for locks from scripts and other Redlock libraries, \
             which know their tokens. This library and redlock run never reveal their tokens. Set REDLOCK_TOKEN, or use '--token -' to read \
@@ -86,7 +87,11 @@ struct ReleaseCommand: AsyncParsableCommand {
         let key = deployment.key(of: resource)
         let given = force ? nil : try readToken()
         var report = if let given { await release(key, token: given, deployment) } else { await forceRelease(key, deployment) }
-        if report.verdict == .free {
+        let isFreed = force && report.verdict.status == 0
+        if isFreed, try await deployment.reopen(job: resource) {
+            // The end of a cooldown implies this.
+            if report.cooldown == nil { report.noteReopenedJob() }
+        } else if report.verdict == .free {
             // Programs pass names verbatim.
             if !json { try await refuseListedName(deployment) }
             if let reason = await otherMeaning(deployment, token: given) { report.refuse(because: reason) }

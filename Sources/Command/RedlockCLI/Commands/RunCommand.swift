@@ -43,7 +43,7 @@ struct RunCommand: ParsableCommand, Sendable {
               The status of COMMAND, 128+N if it was killed by signal N, or:
               64   usage error
               70   the lock was lost or --at-most was exceeded, so COMMAND was terminated.
-                   With --on-lost ignore: the lock was lost before COMMAND exited
+                   Also if COMMAND ran to its end, but the lock was lost before that
               75   the lock was not acquired: it is held or in a cooldown (--on-held
                    changes this status), or too few nodes can vote
               126  COMMAND could not be executed

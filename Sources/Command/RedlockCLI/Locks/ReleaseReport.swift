@@ -90,6 +90,8 @@ struct ReleaseReport: Report {
         }
     }
 
+    mutating func noteReopenedJob() { detail += "; `redlock run --once-per` can run the job again in this period" }
+
     /// Replaces "free already" for a name that stands for other locks.
     mutating func refuse(because reason: String) {
         verdict = .notReleased

@@ -61,6 +61,25 @@ struct CronPeriod: Sendable, Hashable {
         return min(onWallClock, remainder(atLocalTime: time + laterOffset))
     }
 
+    /// How long the lock stays taken after a run that begins at a time since 1970-01-01 00:00 UTC.
+    ///
+    /// Without `--at`, a start may be anywhere in its period, and so just before the end.
+    func cooldown(at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> Duration {
+        max(remainder(at: time, utcOffset: utcOffset), isStartKnown ? .zero : length / 2)
+    }
+
+    /// Whether a completed run makes a start at `time` needless, even if the nodes lack its cooldown.
+    func isSatisfied(by run: CronRun.Completion, at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> Bool {
+        let began = Duration.milliseconds(run.beganAtMs)
+        // A machine that has waited for the cooldown to expire must run, although its estimate of the nodes' time isn't exact.
+        let isInCooldown = time + min(lead, .seconds(1)) < began + cooldown(at: began, utcOffset: utcOffset)
+        // The run of another cron schedule says nothing about this one's periods.
+        if let periodMs = run.cronPeriodMs { return periodMs == length.milliseconds && isInCooldown }
+        // `every` has periods of its own. One that is about to end may have ended by a correct clock.
+        let periodEnd = Duration.milliseconds(run.periodEndMs)
+        return time + (isInCooldown ? .zero : lead) < periodEnd
+    }
+
     /// The period and the next start for a run that begins at a time since 1970-01-01 00:00 UTC.
     func schedule(at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> CronSchedule {
         let end = time + remainder(atLocalTime: time + utcOffset(time)) + lead

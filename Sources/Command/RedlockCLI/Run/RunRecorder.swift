@@ -1,13 +1,14 @@
 import CommandOutput
 import Foundation
 import Redlock
+import RedlockCore
 
 /// Records a run with `--once-per` for `redlock jobs`, under the name of each of its locks. Does nothing for other runs.
 struct RunRecorder: Sendable {
     private var runs: [CronRun] = []
     private let isQuiet: Bool
 
-    /// Stores that the run begins. Throws if the job is retired.
+    /// Stores that the run begins. Throws if the job is retired, or has completed in this period.
     init(beginning request: RunRequest, in redlock: Redlock) async throws(CommandFailure) {
         let command = request.command
         isQuiet = command.quiet
@@ -28,12 +29,24 @@ struct RunRecorder: Sendable {
             }
             runs.append(run)
         }
+        // Another job may have completed under one of several locks, so all records must agree.
+        let completions = runs.compactMap(\.completion).filter { period.isSatisfied(by: $0, at: time) }
+        if let completion = completions.first, completions.count == runs.count {
+            let holder = completion.holder.map { " (\(Escaping.name($0)))" } ?? ""
+            let release = request.deployment.commandTemplate.command("release", runs[0].name, "--force")
+            let message =
+                "\(request.name) ran at \(TimeText.utc(millisecondsSince1970: completion.beganAtMs))\(holder), "
+                + "and has completed for this period; \(release) lets it run again"
+            throw CommandFailure(status: command.statusIfHeld, messages: isQuiet ? [] : [message])
+        }
         for index in runs.indices { await runs[index].begin() }
     }
 
     /// Stores the outcome. Call this before the release, because a run with neither an outcome nor a lock looks abandoned.
-    mutating func end(exitStatus: Int32) async {
-        for index in runs.indices { await runs[index].end(exitStatus: Int(exitStatus)) }
+    ///
+    /// - Parameter wasInterrupted: whether the command was asked to end. Its status 0 then doesn't show that the work is done.
+    mutating func end(exitStatus: Int32, wasInterrupted: Bool) async {
+        for index in runs.indices { await runs[index].end(exitStatus: wasInterrupted && exitStatus == 0 ? nil : Int(exitStatus)) }
     }
 
     /// Stores what `end` could not, and says so if that fails.

@@ -74,7 +74,7 @@ struct RunRequest: Sendable {
     func takeLock(of redlock: Redlock, pauseWaiter: PauseWaiter) async throws(CommandFailure) -> Lease {
         do throws(RedlockError) {
             if let lease = try await lease(of: redlock, pauseWaiter: pauseWaiter) {
-                if let period { lease.endCooldown(in: period.remainder(at: .seconds(Date().timeIntervalSince1970))) }
+                if let period { lease.endCooldown(in: period.cooldown(at: .seconds(Date().timeIntervalSince1970))) }
                 return lease
             }
         } catch {

@@ -73,6 +73,7 @@ final class RunSession: @unchecked Sendable {
         while !isOver {
             executor.runOnce { if RunMachine.endingSignals.contains($0) { ending.cancel() } }
         }
+        reportLossAtRelease()
         child?.commandGuard.reap()
         CommandGuard.reapEndedChildren()
         letDaemonsSettle()
@@ -83,7 +84,7 @@ final class RunSession: @unchecked Sendable {
     private func releaseAndShutDown() async {
         defer { isOver = true }
         var recorder = recorder
-        await recorder?.end(exitStatus: outcome?.status ?? ExitStatus.lost)
+        await recorder?.end(exitStatus: outcome?.status ?? ExitStatus.lost, wasInterrupted: machine.isAskedToEnd || machine.isInterrupted)
         if !letsLockExpire, let lease {
             // If the command never ran, another machine can run it at once, so it leaves no cooldown.
             if child == nil {
@@ -102,12 +103,14 @@ final class RunSession: @unchecked Sendable {
         }
         await recorder?.finish(within: isLost || child == nil ? .zero : waitToStoreCooldown)
         await redlock.shutdown()
-        // The shutdown has waited for the replies of all connected nodes.
-        if lease?.wasMissingAtRelease == true {
-            RunMessages.log(
-                "warning: the lock on \(request.name) was gone before the command ended, so another may have run at the same time; "
-                    + "run `redlock doctor`")
-        }
+    }
+
+    /// Fails a run whose release has shown that the lock was gone. A job's record keeps its completion, because the work is done.
+    private func reportLossAtRelease() {
+        guard lease?.wasMissingAtRelease == true else { return }
+        if request.configuration.waitsForRelease, outcome?.signal == nil { outcome = .status(ExitStatus.lost) }
+        RunMessages.log(
+            "the lock on \(request.name) was gone before the command ended, so another may have run at the same time; run `redlock doctor`")
     }
 
     /// How long the process stays to repeat a release. It outlasts a short fault, and does not hold up a script for a long one.

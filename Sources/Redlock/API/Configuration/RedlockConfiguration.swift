@@ -144,7 +144,8 @@ public struct RedlockConfiguration: Sendable {
     /// ``Redlock/Redlock/shutdown(grace:)`` still waits for the confirmation.
     ///
     /// Leave it enabled if you tell another process that the lock is available after `withLock` returns. Otherwise,
-    /// that process could find the lock still held.
+    /// that process could find the lock still held. If it is disabled, a loss that only the release reveals is logged and
+    /// counted, but `withLock` doesn't throw `lost` for it.
     public var waitsForRelease: Bool = true
 
     /// The timeout for one attempt to acquire or renew a lock. Defaults to 500 ms, and is capped at half of the lease's

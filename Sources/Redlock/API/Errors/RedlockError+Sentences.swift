@@ -35,6 +35,9 @@ extension ErrorWording {
         "the client was shut down after the body under \(.lockName) had begun, so it may have done some or all of its work"
     }
 
+    /// The message for a lock whose release has shown that it was gone.
+    static var goneBeforeRelease: ErrorWording { "\(.lockName) was gone before its release, so another client may have held it too" }
+
     /// The message for a lock that a call did not get, although it found no holder.
     static var tie: ErrorWording {
         let wording: ErrorWording = "the votes for \(.lockName) stayed tied between clients, and no holder was found in time; try again"

@@ -72,7 +72,7 @@ public struct RedlockError: Error, Sendable {
         /// The lease has ended, and another client may hold the lock. Stop the work.
         ///
         /// `withLock` can throw this error after your closure has done some or all of its work. The error doesn't mean
-        /// that the work didn't happen, only that the lock didn't protect all of it.
+        /// that the work didn't happen, only that it may be incomplete or unprotected.
         public static let lost = Code(value: .lost)
         /// An enclosing `withLock` already holds the lock, so the call would deadlock. To reuse the outer lease, use
         /// `withLock(options: .reentrant)`.

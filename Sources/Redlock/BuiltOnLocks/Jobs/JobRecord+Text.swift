@@ -19,6 +19,7 @@ extension JobRecord {
             ("success", lastSuccessMs), ("missed", missedPeriods == 0 ? nil : Int64(missedPeriods)),
             ("requested", isRequested ? 1 : nil), ("revision", revision == 0 ? nil : revision), ("retired", isRetired ? 1 : nil),
         ]
+        if isReopened { numbers.append(("reopened", 1)) }
         if attemptsBeforeRequest > 0 { numbers.append(("earlier", Int64(attemptsBeforeRequest))) }
         if let cron { numbers += [("cron", cron.periodMs), ("streak", Int64(cron.streak)), ("exit", cron.exitStatus.map { Int64($0) })] }
         var fields = [Self.tag, "\(periodStartMs)", "\(attempt)", state.rawValue, "\(retryAtMs)"]
@@ -62,6 +63,7 @@ extension JobRecord {
         lastSuccessMs = numbers["success"] ?? (state == .completed ? periodStartMs : nil)
         missedPeriods = Int(clamping: max(numbers["missed"] ?? 0, 0))
         isRequested = numbers["requested"] == 1
+        isReopened = numbers["reopened"] == 1
         revision = max(numbers["revision"] ?? 0, 0)
         isRetired = numbers["retired"] == 1
         attemptsBeforeRequest = Int(clamping: max(numbers["earlier"] ?? 0, 0))

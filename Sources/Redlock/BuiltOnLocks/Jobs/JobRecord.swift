@@ -44,6 +44,8 @@ package struct JobRecord: Hashable, Sendable {
     package var missedPeriods = 0
     /// Whether an operator has asked for the period's attempts.
     package var isRequested = false
+    /// Whether a forced release has allowed cron to repeat this completed run. `every` disregards that.
+    var isReopened = false
     /// How many attempts the period had before an operator's request, which numbers them from 1 again.
     var attemptsBeforeRequest = 0
     /// Nil unless cron starts the job. A process that calls `every` removes it.
@@ -93,6 +95,12 @@ package struct JobRecord: Hashable, Sendable {
         return dueAtMs >= period.endMs
     }
 
+    /// Whether the record can make `redlock run --once-per` skip the job. A cooldown can outlast its period by half.
+    package func isClosed(at timeMs: Int64) -> Bool {
+        guard state == .completed, !isReopened, let period, !Self.isFuture(beganAtMs ?? periodStartMs, at: timeMs) else { return false }
+        return timeMs < period.endMs + period.lengthMs / 2
+    }
+
     /// Whether the revision cannot rise, so that no `JobChange` would hold. Revisions are times, so only damage causes that.
     package var hasLastRevision: Bool { revision == Self.validNumbers.upperBound }
 
@@ -135,6 +143,7 @@ extension JobRecord {
         result.attemptsBeforeRequest = ofSamePeriod.map(\.attemptsBeforeRequest).max() ?? 0
         let ofSameProgress = ofSamePeriod.filter { $0.progress == result.progress }
         result.dueAtMs = ofSameProgress.compactMap(\.dueAtMs).max()
+        result.isReopened = ofSameProgress.contains(where: \.isReopened)
         if ofSameProgress.contains(where: { $0.cron == nil }) { result.cron = nil }
         return result
     }

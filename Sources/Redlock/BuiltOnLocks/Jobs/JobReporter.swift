@@ -94,11 +94,6 @@ final class JobReporter: Sendable {
         log(.debug, "a job's error in detail", reason: "\(text(of: outcome)): \(String(reflecting: failure))")
     }
 
-    func returnedAfterCancellation(_ attempt: JobRecord) {
-        let advice = "if it left work undone, run `redlock jobs NAME --run-now`, and make its body call `try Task.checkCancellation()`"
-        log(.warning, "a job has returned after it was cancelled, and counts as completed", reason: "\(text(of: attempt)): \(advice)")
-    }
-
     func lastAttemptIsAbandoned(_ attempt: JobRecord) {
         log(.error, "a job's run has left no result, and its limits allow no other before the next period", reason: text(of: attempt))
     }

@@ -1,6 +1,5 @@
 import RedlockCore
 import RedlockNode
-import Synchronization
 
 /// One run of a job's body, from the open scope to the release of the lock.
 extension JobRunner {
@@ -19,6 +18,7 @@ extension JobRunner {
         let outcome = schedule.outcome(of: attempt, isCompleted: failure == nil, at: store.timeMs)
         reporter.ended(outcome, failure: failure, after: runtime.now - startedAt, isStopping: mustStop)
         await write(outcome, whileHolding: scope.lease)
+        // If the release shows that the lock was gone, the work is done all the same, so the outcome stands.
         if let keeper { _ = await bodies.closeScope(keeper) }
         return outcome
     }
@@ -39,26 +39,19 @@ extension JobRunner {
         }
     }
 
-    /// Runs the body as `withLock` does, and returns why it failed; nil if it returned.
+    /// Runs the body as `withLock` does, and returns why it failed; nil if it has completed.
     ///
-    /// A body that returned counts as completed even after its cancellation or the end of its lease, because finished work
-    /// must not run twice.
+    /// A body that returns after any cancellation may have stopped early. Repeating finished work is better than losing the rest.
     private func runBody(of attempt: JobRecord, in scope: HeldScope) async -> (any Error)? {
-        let hasReturned = Flag()
         do {
-            try await bodies.run(in: scope) { [body, reporter] lease in
+            try await bodies.run(in: scope) { [body] lease in
                 try await RunningJob.run { try await body(Redlock.JobRun(attempt, lease: lease)) }
-                if Task.isCancelled { reporter.returnedAfterCancellation(attempt) }
-                hasReturned.value.store(true, ordering: .releasing)
+                try Task.checkCancellation()
             }
             return nil
         } catch {
-            return hasReturned.value.load(ordering: .acquiring) ? nil : error
+            return error
         }
-    }
-
-    private final class Flag: Sendable {
-        let value = Atomic(false)
     }
 
     /// Stores the outcome of an attempt, and keeps the lock while it tries, for up to one ttl. After that, the loop goes on trying.

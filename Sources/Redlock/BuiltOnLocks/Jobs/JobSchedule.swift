@@ -159,6 +159,7 @@ package struct JobSchedule: Sendable {
             attempt.isRequested = record?.awaitsRequestedRun ?? false
         }
         attempt.state = .started
+        attempt.isReopened = false
         attempt.cron = nil
         attempt.period = period
         attempt.beganAtMs = timeMs

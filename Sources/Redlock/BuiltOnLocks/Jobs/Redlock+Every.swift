@@ -48,8 +48,8 @@ extension Redlock {
     /// A job is due as long as its current period has no completed run. Periods are counted in UTC, using the nodes'
     /// clocks. See <doc:ScheduledJobs>.
     ///
-    /// If the closure throws or its process crashes, one of the processes retries after a backoff. Errors from the
-    /// closure are logged and counted in the metrics, and don't end the call.
+    /// If the closure throws, is cancelled or loses its lock, or if its process crashes, one of the processes retries
+    /// after a backoff. Errors from the closure are logged and counted in the metrics, and don't end the call.
     ///
     /// The call returns when its task is cancelled, or when an enclosing `ServiceGroup` starts to shut down.
     /// Cancellation also cancels a running closure. A graceful shutdown lets the closure finish, and calls inside the
@@ -59,8 +59,8 @@ extension Redlock {
     /// has completed, no other run starts in that period. This holds as long as the nodes store the result, or a
     /// process that can reach the nodes remembers it.
     ///
-    /// **Not guaranteed:** exactly-once execution. If a process crashes or loses contact with the nodes after finishing
-    /// the work but before recording it, the work is repeated. See <doc:ScheduledJobs> for details.
+    /// **Not guaranteed:** exactly-once execution. If a run is cancelled just as it finishes, or its process crashes or loses
+    /// contact with the nodes before recording it, the work is repeated. See <doc:ScheduledJobs> for details.
     ///
     /// - Parameters:
     ///   - period: The length of a period, from 1 s to 366 days, in whole milliseconds.
@@ -73,9 +73,8 @@ extension Redlock {
     ///     run.
     ///   - options: The lease options. By default, the lease renews automatically. Set `maximumHold` to cancel a run
     ///     that hangs. If you set `atLeast`, it must be shorter than the period.
-    ///   - body: The closure to run. It receives the ``JobRun``, but can omit the parameter. Returning normally marks
-    ///     the run as completed, so throw if any work is left undone. In a loop, call `try Task.checkCancellation()`
-    ///     before each item.
+    ///   - body: The closure to run. It receives the ``JobRun``, but can omit the parameter. The run has completed if
+    ///     the closure returns without having been cancelled, so throw if any work is left undone.
     /// - Throws: ``RedlockError`` with `invalidConfiguration`, or with `shutDown` within a minute after the client
     ///   shuts down.
     public func every(

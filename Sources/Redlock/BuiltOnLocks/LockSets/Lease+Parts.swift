@@ -26,13 +26,18 @@ extension Lease {
     }
 
     /// Whether a lease on one resource goes on. One that was told to stop is still valid for a moment, but is never extended again.
-    var isKept: Bool { record.phase == .held && isValid }
+    package var isKept: Bool { record.phase == .held && isValid }
 
     /// Whether the holder released every lock of this lease while it was still valid.
     var isReleased: Bool { record.phase == .released && parts.allSatisfy { $0.record.phase == .released } }
 
     /// The error that says why the holder was told to stop; nil if no lock of this lease was lost.
     var lossError: RedlockError? { record.lossError ?? parts.lazy.compactMap(\.record.lossError).first }
+
+    /// A lock of this lease that the replies to its release have shown to be gone, although the lease seemed valid.
+    var recordMissingAtRelease: LeaseRecord? {
+        record.wasMissingAtRelease ? record : parts.first { $0.record.wasMissingAtRelease }?.record
+    }
 
     /// For a lease on several resources, waits until one of its locks is lost, and returns the reason. Returns nil
     /// if all of them are released, or if the task is cancelled.

@@ -87,9 +87,6 @@ extension Redlock {
     /// Acquires locks on multiple resources, waiting for them if necessary, and returns a single lease that you must
     /// release.
     ///
-    /// Unlike a lease on a single resource, this lease renews automatically until you release it, even if you pass a
-    /// `ttl`.
-    ///
     /// **Guaranteed:** if the call returns, you hold all of the locks. If it throws, you hold none. Calls with
     /// overlapping resources never deadlock, and a single ``Lease/fencingToken`` covers all of the resources.
     ///

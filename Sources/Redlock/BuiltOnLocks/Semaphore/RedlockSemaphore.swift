@@ -126,8 +126,7 @@ public final class RedlockSemaphore: Sendable {
     ///   - ttl: How long the nodes keep the permit unless it is renewed or released, from 10 ms to `maxTTL`. Defaults
     ///     to 30 s, or to `maxTTL` if that is less.
     ///   - waiting: How long to wait for a permit. Defaults to ``RedlockConfiguration/waiting``.
-    ///   - options: The lease options. By default, the lease renews automatically until you release it. **If you pass a
-    ///     `ttl`, the default is `.manual`**, which turns automatic renewal off.
+    ///   - options: The lease options. By default, the lease renews automatically until you release it.
     /// - Throws: `contended` if all permits are held, `unreachable` if too few nodes can vote, and `nested` if
     ///   enclosing `withPermit` calls hold all permits. Also `expired` (use a longer TTL), `cancelled`, `shutDown` or
     ///   `invalidConfiguration`.
@@ -135,7 +134,7 @@ public final class RedlockSemaphore: Sendable {
         ttl: Duration? = nil, waiting: Duration? = nil, options: LeaseOptions? = nil
     ) async throws(RedlockError) -> Permit {
         try await PermitSearch.acquire(
-            from: self, ttl: ttl, waiting: waiting, options: options ?? .usual(ttl: ttl), waitsForHolders: true)
+            from: self, ttl: ttl, waiting: waiting, options: options ?? .extending, waitsForHolders: true)
     }
 
     /// Acquires a permit if one is available, without waiting for a holder. You must release it with
@@ -144,14 +143,13 @@ public final class RedlockSemaphore: Sendable {
     /// - Parameters:
     ///   - ttl: How long the nodes keep the permit unless it is renewed or released, from 10 ms to `maxTTL`. Defaults
     ///     to 30 s, or to `maxTTL` if that is less.
-    ///   - options: The lease options. By default, the lease renews automatically until you release it. **If you pass a
-    ///     `ttl`, the default is `.manual`**, which turns automatic renewal off.
+    ///   - options: The lease options. By default, the lease renews automatically until you release it.
     /// - Returns: A permit, or nil if every permit was either held during this call or given to an earlier call.
     /// - Throws: The same errors as ``acquire(ttl:waiting:options:)``, except `contended` and `nested`.
     public func tryAcquire(ttl: Duration? = nil, options: LeaseOptions? = nil) async throws(RedlockError) -> Permit? {
         do {
             return try await PermitSearch.acquire(
-                from: self, ttl: ttl, waiting: nil, options: options ?? .usual(ttl: ttl), waitsForHolders: false)
+                from: self, ttl: ttl, waiting: nil, options: options ?? .extending, waitsForHolders: false)
         } catch  where error.code == .contended {
             return nil
         }

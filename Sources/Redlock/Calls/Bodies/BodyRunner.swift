@@ -91,10 +91,13 @@ struct BodyRunner {
 
     /// Records that a `withLock` body has ended, and releases the lock if no other body runs under the lease.
     ///
-    /// - Parameter bodyError: The error that the body threw, if any.
-    /// - Returns: The error that the call must throw, or nil if the body's result stands. The error is `lost` or
-    ///   `shutDown` if the lease ended before the body did, or if the body failed after it was told to stop.
-    func closeScope(_ scope: HeldScope, after bodyError: (any Error)? = nil) async -> (any Error)? {
+    /// - Parameters:
+    ///   - bodyError: The error that the body threw, if any.
+    ///   - isInterruptible: Whether a loss cancels the body. Cancellation can end a loop without an error, so the result of such
+    ///     a body may be partial.
+    /// - Returns: The error that the call must throw, or nil if the body's result stands. The error is `lost` or `shutDown` if
+    ///   the body was told to stop, if the lease ended before the body did, or if the release shows that the lock was gone.
+    func closeScope(_ scope: HeldScope, after bodyError: (any Error)? = nil, isInterruptible: Bool = true) async -> (any Error)? {
         let lease = scope.lease
         // Read before the release, which ends the lease in any case. The outermost body may release the lease itself.
         let finishedInTime = lease.isValid || (scope.isOutermost && lease.isReleased)
@@ -102,8 +105,9 @@ struct BodyRunner {
         warnIfBodiesAreCutOff(in: scope)
 
         let wasLastBody = scope.close()
+        let waitsForRelease = scope.options.waitsForRelease ?? runtime.configuration.settings.waitsForRelease
         if wasLastBody {
-            if scope.options.waitsForRelease ?? runtime.configuration.settings.waitsForRelease {
+            if waitsForRelease {
                 await lease.release()
             } else {
                 await lease.releaseWithoutConfirmation()
@@ -113,10 +117,19 @@ struct BodyRunner {
         // A loss cancels the body, and many libraries report cancellation with errors of their own. Those cannot be
         // told from real failures, so the loss is reported and carries the body's error.
         if let bodyError, let lossError { return lossError.withUnderlyingError(bodyError) }
-        if finishedInTime { return bodyError }
-        let reason = "the body finished after the end of validity, so its result cannot be relied on"
-        let lateError = lossError?.adding(reason) ?? lease.record.lostError(reason)
-        return bodyError.map(lateError.withUnderlyingError) ?? lateError
+        let error: RedlockError
+        if !finishedInTime {
+            let reason = "the body finished after the end of validity, so its result cannot be relied on"
+            error = lossError?.adding(reason) ?? lease.record.lostError(reason)
+        } else if let lossError, isInterruptible {
+            error = lossError.code == .shutDown ? lossError : lossError.adding("the closure was cancelled, so its work may be incomplete")
+        } else if waitsForRelease, let missing = lease.recordMissingAtRelease {
+            // Without the wait, the outcome would depend on whether the replies happen to be here already.
+            error = RedlockError(.lost, about: missing.resource, .goneBeforeRelease).adding("\(LeaseLoss.goneAtRelease)")
+        } else {
+            return bodyError
+        }
+        return bodyError.map(error.withUnderlyingError) ?? error
     }
 
     /// Records how a body has ended after a long wait, and warns if such bodies keep being cancelled by their callers.

@@ -84,8 +84,7 @@ extension LeaseRecord {
         case .contended, .unreachable: return .unreachable
         case .notHeld, .underWay, nil:
             guard let plan = loopState.machine.parameters.autoExtension else {
-                return .notExtended.saying(
-                    "nobody extended the lease; withLock does that by itself, and acquire does it with options: .extending")
+                return .notExtended.saying("nobody extended the lease; leave out options: .manual, and it renews automatically")
             }
             return plan.maximumHold.map { isHeld(for: $0, at: now) } == true ? .maximumHold : .unreachable
         }

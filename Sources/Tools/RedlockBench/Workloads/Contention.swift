@@ -40,7 +40,8 @@ extension Bench {
         let clients = try (0..<count).map { _ in try client(urls) }
         return CycleContestant(name: name, meter: meter(fleet), tasks: contenders) { task, _, _ in
             let client = clients[task % count]
-            return try await client.acquire("bench/contended", ttl: .seconds(10), waiting: .seconds(60)).released(after: Self.hold)
+            return try await client.acquire("bench/contended", ttl: .seconds(10), waiting: .seconds(60), options: .manual).released(
+                after: Self.hold)
         }
     }
 

@@ -131,7 +131,7 @@ extension Bench {
         var leases: [Lease] = []
         let start = ContinuousClock.now
         let atStart = try await reads()
-        for index in 0..<2_000 { leases.append(try await client.acquire("bench/counted/\(index)", ttl: .seconds(60))) }
+        for index in 0..<2_000 { leases.append(try await client.acquire("bench/counted/\(index)", ttl: .seconds(60), options: .manual)) }
         let afterLocking = try await reads()
         try await Task.sleep(for: start.duration(to: .now))
         let afterIdling = try await reads()

@@ -10,8 +10,8 @@ extension Bench {
         let ttl = Duration.seconds(10)
         let hold = Duration.milliseconds(20)
         let waiting = CycleContestant(name: "hand-off", meter: meter) { _, _, begun in
-            let held = try await redlock.acquire("bench/handed-on", ttl: ttl)
-            async let next = redlock.acquire("bench/handed-on", ttl: ttl)
+            let held = try await redlock.acquire("bench/handed-on", ttl: ttl, options: .manual)
+            async let next = redlock.acquire("bench/handed-on", ttl: ttl, options: .manual)
             try await Task.sleep(for: hold)
             begun = BootClock.now()
             await held.release()
@@ -21,7 +21,7 @@ extension Bench {
         let alone = CycleContestant(name: "acquire alone", meter: meter) { _, _, begun in
             try await Task.sleep(for: hold)
             begun = BootClock.now()
-            return try await redlock.acquire("bench/alone", ttl: ttl).released()
+            return try await redlock.acquire("bench/alone", ttl: ttl, options: .manual).released()
         }
         let trials = try await trials(of: [waiting, alone], seconds: isQuick ? 1 : 4)
         report("held for 20 ms, one waits", [.acquireP50, .acquireP99], of: trials[0], to: trials[1], named: "acquire alone, as rarely")

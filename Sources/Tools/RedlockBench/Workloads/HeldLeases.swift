@@ -14,7 +14,7 @@ extension Bench {
     private func hold(_ count: Int, _ ttl: Duration, _ fleet: RedisFleet) async throws {
         let circumstances = "\(Quantity.grouped(Double(count))) leases"
         let redlock = try client(fleet.urls)
-        await (try redlock.acquire("bench/first", ttl: ttl)).release()
+        await (try redlock.acquire("bench/first", ttl: ttl, options: .manual)).release()
         let before = ProcessStatistics.residentBytes()
         show("\(circumstances): acquiring")
         let leases = try await acquire(count, ttl, from: redlock)

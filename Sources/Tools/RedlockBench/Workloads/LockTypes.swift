@@ -9,10 +9,10 @@ extension Bench {
         let ttl = Duration.seconds(10)
         let permits = redlock.semaphore("bench/permits", permits: 3)
         let contestants = [
-            CycleContestant("plain", meter) { try await redlock.acquire("bench/plain", ttl: ttl) },
-            CycleContestant("shared", meter) { try await redlock.acquire("bench/shared", .shared, ttl: ttl) },
+            CycleContestant("plain", meter) { try await redlock.acquire("bench/plain", ttl: ttl, options: .manual) },
+            CycleContestant("shared", meter) { try await redlock.acquire("bench/shared", .shared, ttl: ttl, options: .manual) },
             CycleContestant("two at once", meter) { try await redlock.acquire(["bench/one", "bench/two"], ttl: ttl) },
-            CycleContestant("permit", meter) { try await permits.acquire(ttl: ttl).lease },
+            CycleContestant("permit", meter) { try await permits.acquire(ttl: ttl, options: .manual).lease },
         ]
         let trials = try await trials(of: contestants)
         for (contestant, own) in zip(contestants, trials).dropFirst() {

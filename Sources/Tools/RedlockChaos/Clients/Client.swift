@@ -121,7 +121,7 @@ final class Client: Sendable {
     /// Takes a lock and keeps it for some time, at most to the last moment. Only grants are recorded, because there are many attempts.
     private func snatch(_ resource: String, ttl: Duration, waiting: Duration = .zero, for span: Int64 = 0) async {
         let asked = now
-        guard let lease = try? await redlock?.acquire(resource, ttl: ttl, waiting: waiting) else { return }
+        guard let lease = try? await redlock?.acquire(resource, ttl: ttl, waiting: waiting, options: .manual) else { return }
         let id = newLease()
         note(.acquire(resource: resource), id, at: asked)
         let holding = begin(lease, id)

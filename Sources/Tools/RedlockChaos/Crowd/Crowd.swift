@@ -68,7 +68,7 @@ extension CrowdCommand {
         let obtained = Atomic(0)
         let outcomes = await concurrently(Array(all.enumerated())) { (number, client) async -> String in
             do throws(RedlockError) {
-                await (try await client.acquire(together ? "lock" : "lock-\(number)", ttl: .seconds(30))).release()
+                await (try await client.acquire(together ? "lock" : "lock-\(number)", ttl: .seconds(30), options: .manual)).release()
             } catch {
                 return error.message.replacing(/[0-9]+/, with: "N")
             }

@@ -141,7 +141,9 @@ extension ChaosCluster {
             return try Redlock(configuration: configuration, logger: .silent)
         }
         try await ending(with: { for client in clients { await client.shutdown(grace: .zero) } }) {
-            for client in clients { await (try client.acquire("connected", ttl: plan.ttl, waiting: Self.acquireTimeout)).release() }
+            for client in clients {
+                await (try client.acquire("connected", ttl: plan.ttl, waiting: Self.acquireTimeout, options: .manual)).release()
+            }
             try await body(clients[0], clients[1])
         }
     }
@@ -167,9 +169,9 @@ extension ChaosCluster {
                 }
             }
             tasks += ["alone", "shared", "first", "second"].map { name in
-                Task { _ = try? await other.acquire(name, ttl: ttl, waiting: .seconds(600)) }
+                Task { _ = try? await other.acquire(name, ttl: ttl, waiting: .seconds(600), options: .manual) }
             }
-            tasks.append(Task { _ = try? await permits.1.acquire(ttl: ttl, waiting: .seconds(600)) })
+            tasks.append(Task { _ = try? await permits.1.acquire(ttl: ttl, waiting: .seconds(600), options: .manual) })
             defer { for task in tasks { task.cancel() } }
             try await body()
             for (_, lease) in leases { await lease.release() }
@@ -180,13 +182,13 @@ extension ChaosCluster {
     /// loss when it next extends the lease.
     func expectLossTold(after what: String, _ delete: (_ key: String) async throws -> Void) async throws {
         try await withRivals { holder, other in
-            let lease = try await holder.acquire(what, ttl: plan.maxTTL, waiting: Self.acquireTimeout)
+            let lease = try await holder.acquire(what, ttl: plan.maxTTL, waiting: Self.acquireTimeout, options: .manual)
             let key = Self.keyPrefix + what
             for server in fleet.servers {
                 while lease.isValid, try await server.cli("EXISTS", key) != "1" { try await Task.sleep(for: .milliseconds(5)) }
             }
             try await delete(key)
-            guard let between = try? await other.acquire(what, ttl: plan.ttl, waiting: plan.ttl), lease.isValid else {
+            guard let between = try? await other.acquire(what, ttl: plan.ttl, waiting: plan.ttl, options: .manual), lease.isValid else {
                 throw ToolFailure("after \(what), no other client got the lock in time")
             }
             await between.release()
@@ -210,7 +212,8 @@ extension ChaosCluster {
                 let lease = try await holder.acquire(what, ttl: plan.maxTTL, waiting: Self.acquireTimeout, options: .extending)
                 try await fault(proxy.links[0])
                 // Even without a quarantine, the rival needs time to reconnect.
-                let second = try? await other.acquire(what, ttl: plan.ttl, waiting: max(.seconds(plan.quarantineSeconds), plan.maxTTL))
+                let second = try? await other.acquire(
+                    what, ttl: plan.ttl, waiting: max(.seconds(plan.quarantineSeconds), plan.maxTTL), options: .manual)
                 if let second, lease.isValid, second.isValid {
                     log.violate("one holder", "after \(what), a second client got a lock that was held")
                 }

@@ -39,6 +39,14 @@ enum Impairments {
 
     /// What the faults of a run did to its nodes.
     static func of(_ faults: [FaultRecord], in plan: RunPlan) -> [Operation] {
+        let deleting = losingKeys.union(names(.step, .keyDeleted, .clockJump, .clockBoot, .replicaMoment)).union([
+            FailoverFault.flush.rawValue
+        ])
+        let firstLoss = faults.filter { deleting.contains($0.kind) }.map(\.from).min()
+        return impairments(by: faults, in: plan) + (firstLoss.map { [Operation(at: $0, .keysMayVanish)] } ?? [])
+    }
+
+    private static func impairments(by faults: [FaultRecord], in plan: RunPlan) -> [Operation] {
         if let failover = plan.failover { return faults.flatMap { of($0, on: failover, in: plan) } }
         let refusals = Set(FaultKind.refusals.map(\.name))
         let watched = Set(FaultKind.watched.map(\.name))

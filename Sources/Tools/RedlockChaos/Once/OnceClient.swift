@@ -44,7 +44,7 @@ struct OnceClient: AsyncParsableCommand {
             do {
                 let client = try redlock ?? Redlock(configuration: RedlockConfiguration(nodes: nodes), logger: .silent)
                 redlock = client
-                lease = try await client.tryAcquire(String(words[1]), ttl: .seconds(30))
+                lease = try await client.tryAcquire(String(words[1]), ttl: .seconds(30), options: .manual)
                 say(lease == nil ? Self.contended : Self.granted)
             } catch {
                 say("\(error)")

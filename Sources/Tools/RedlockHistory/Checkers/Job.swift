@@ -80,11 +80,11 @@ struct Job {
                     id: operation.lease, member: member, beganAt: operation.at, periodStart: .milliseconds(periodStartMs),
                     missedPeriods: missedPeriods, endedAt: end))
         case .cancelled:
-            if let run = openRuns[operation.lease] { runs[run].cancelledAt = operation.at }
+            if let run = openRuns[operation.lease] { runs[run].cancelledAt = runs[run].cancelledAt ?? operation.at }
         case .completed, .failed:
             guard let run = openRuns.removeValue(forKey: operation.lease) else { return }
             runs[run].endedAt = max(operation.at, runs[run].beganAt)
-            runs[run].isCompleted = event == .completed
+            runs[run].isCompleted = event == .completed && runs[run].cancelledAt == nil
         case .reported:
             reports.append(operation.at)
         case .blocked(let until):

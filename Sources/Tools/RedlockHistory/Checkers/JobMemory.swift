@@ -74,8 +74,6 @@ struct JobMemory {
         guard job.schedules.allSatisfy({ $0.grace >= recovery }) else { return false }
         // A run in between may have kept the process busy, or left a failure, which gets no grace.
         guard job.runs[job.runs.partitionPoint { $0.beganAt > run.beganAt }...].first?.id == later.id else { return false }
-        // After a cancellation, another process may have got the lock and read the record before the body returned.
-        if run.cancelledAt != nil, window.length < recovery { return false }
         // Nobody can restore the record on a node that has lost it, and is silent until it votes again.
         let silences = silentQuarantines(afterLossIn: run.beganAt...later.beganAt)
         if silences.contains(where: { $0.overlaps(window) }) { return false }

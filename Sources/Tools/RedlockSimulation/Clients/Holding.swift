@@ -67,6 +67,11 @@ package final class Holding: Sendable {
         }
     }
 
+    /// Records it if the release has shown that the lock was gone.
+    func noteLossAtRelease() {
+        if lease.wasMissingAtRelease { user.note(.foundGone, id) }
+    }
+
     /// Records that the holder has stopped relying on the lease.
     package func end() {
         guard !hasEnded else { return }

@@ -44,10 +44,12 @@ extension LockUser {
         let ids = [first, ask(for: resources[1], asPartOf: first)]
         do {
             let names = chance(8) ? resources : resources.reversed()
-            try await redlock?.withLock(names, ttl: ttl, waiting: waiting) { lease in
-                let holdings = zip(resources, ids).map { begin(lease, $1, on: $0) }
-                defer { for holding in holdings { holding.end() } }
-                for holding in holdings { await work(under: holding, until: end(after: span)) }
+            try await CallOutcome.record(for: self) { outcome in
+                try await redlock?.withLock(names, ttl: ttl, waiting: waiting) { lease in
+                    let holdings = zip(resources, ids).map { outcome.begin(lease, $1, on: $0) }
+                    defer { for holding in holdings { holding.end() } }
+                    for holding in holdings { await work(under: holding, until: end(after: span)) }
+                }
             }
         } catch let error as RedlockError where error.code != .lost {
             for id in ids { refuse(id, because: error) }
@@ -96,16 +98,18 @@ extension LockUser {
         let id = call(for: name, waiting: waiting, permits: permits)
         // Calls that begin within 50 ms may share a turn.
         if isInOrder, let orderTolerance { note(.waits(orderedWithin: orderTolerance + .milliseconds(50)), id) }
-        let body: @Sendable (RedlockSemaphore.Permit) async -> Void = { permit in
-            let holding = begin(permit.lease, ask(for: "\(name)#\(permit.slot)", asPartOf: id))
-            defer { holding.end() }
-            await work(under: holding, until: end(after: span()))
-        }
         do {
-            if let waiting {
-                try await semaphore.withPermit(ttl: ttl, waiting: waiting, body)
-            } else if try await semaphore.withPermitIfAvailable(ttl: ttl, body) == nil {
-                note(.refused("contended"), id)
+            try await CallOutcome.record(for: self) { outcome in
+                let body: @Sendable (RedlockSemaphore.Permit) async -> Void = { permit in
+                    let holding = outcome.begin(permit.lease, ask(for: "\(name)#\(permit.slot)", asPartOf: id))
+                    defer { holding.end() }
+                    await work(under: holding, until: end(after: span()))
+                }
+                if let waiting {
+                    try await semaphore.withPermit(ttl: ttl, waiting: waiting, body)
+                } else if try await semaphore.withPermitIfAvailable(ttl: ttl, body) == nil {
+                    note(.refused("contended"), id)
+                }
             }
         } catch let error as RedlockError where error.code != .lost {
             refuse(id, because: error)

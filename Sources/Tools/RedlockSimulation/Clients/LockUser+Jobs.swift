@@ -49,7 +49,7 @@ extension LockUser {
         let (period, offset) = (job.settings.period.duration, job.settings.offset.duration)
         try? await redlock?.every(period, job.name, offset: offset, limits: job.limits, options: options) { run in
             let periodStartMs = Nanoseconds(run.periodStart).wholeMilliseconds
-            try await perform(job, .began(periodStartMs: periodStartMs, missedPeriods: run.missedPeriods))
+            try await perform(job, .began(periodStartMs: periodStartMs, missedPeriods: run.missedPeriods), under: run.lease)
         }
     }
 
@@ -58,15 +58,14 @@ extension LockUser {
         let longestSleep = min(job.settings.period.count / 4, 3_000_000_000)
         while !Task.isCancelled, !isShutDown {
             _ = try? await redlock?.withLockIfAvailable(job.name, options: .extending(atLeast: job.settings.period.duration)) {
-                (_: Lease) in
-                try await perform(job, .began(periodStartMs: 0, missedPeriods: 0))
+                try await perform(job, .began(periodStartMs: 0, missedPeriods: 0), under: $0)
             }
             await sleep(draw { $0.between(longestSleep / 2, longestSleep) })
         }
     }
 
-    /// The body of a run. One that ignores its cancellation finishes the work, and so completes without the lock.
-    private func perform(_ job: JobPlan, _ beginning: JobEvent) async throws(JobFailure) {
+    /// The body of a run. After a cancellation, it may finish the work, throw, or return early as a `for await` loop does.
+    private func perform(_ job: JobPlan, _ beginning: JobEvent, under lease: Lease) async throws(JobFailure) {
         let id = newLease()
         note(.job(job.name, beginning), id)
         let longest = chance(job.hangs) ? job.longestStall : job.longestRun
@@ -77,9 +76,12 @@ extension LockUser {
         } onCancel: {
             note(.job(job.name, .cancelled), id)
         }
+        // The cancellation may still be on its way, as after a freeze.
+        if !lease.isKept, !Task.isCancelled { note(.job(job.name, .cancelled), id) }
         let isCompleted = now >= end && !chance(job.failures)
         note(.job(job.name, isCompleted ? .completed : .failed), id)
-        if !isCompleted { throw JobFailure() }
+        let returnsEarly = Task.isCancelled && id.isMultiple(of: 2)
+        if !isCompleted, !returnsEarly { throw JobFailure() }
     }
 }
 

@@ -91,12 +91,13 @@ extension LockUser {
             if chance(self.options.overstays), !isCalm, !extending { await sleep(holding.validUntil - now) }
             holding.end()
             await lease.release()
+            holding.noteLossAtRelease()
         } catch {
             refuse(id, because: error)
         }
     }
 
-    /// Acquires, works and releases with `withLock`. The body stops only when it is notified.
+    /// Acquires, works and releases with `withLock`. The body stops only when it is notified, and then returns without an error.
     private func scoped() async {
         await withLock(resource, isInWaitQueue: true) { holding in
             note(.keepsItself, holding.id)
@@ -141,10 +142,12 @@ extension LockUser {
         let id = call(for: resource, waiting: waiting, isShared: mode == .shared)
         if isInWaitQueue { wait(id) }
         do {
-            try await redlock?.withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { lease in
-                let holding = begin(lease, id)
-                defer { holding.end() }
-                try await body(holding)
+            try await CallOutcome.record(for: self) { outcome in
+                try await redlock?.withLock(resource, mode, ttl: ttl, waiting: waiting, options: options) { lease in
+                    let holding = outcome.begin(lease, id)
+                    defer { holding.end() }
+                    try await body(holding)
+                }
             }
         } catch let error as RedlockError where ![.lost, .nested].contains(error.code) {
             refuse(id, because: error)
@@ -160,7 +163,9 @@ extension LockUser {
                     let resource = "own/\(index)/\(number)"
                     let id = call(for: resource, waiting: nil)
                     do {
-                        guard let lease = try await redlock?.tryAcquire(resource, ttl: ttl) else { return note(.refused("contended"), id) }
+                        guard let lease = try await redlock?.tryAcquire(resource, ttl: ttl, options: .manual) else {
+                            return note(.refused("contended"), id)
+                        }
                         begin(lease, id).end()
                         await lease.release()
                     } catch let error as RedlockError {

@@ -92,6 +92,7 @@ final class SimulatedConnection: NodeWire {
     /// Closes the client's end. The server may still read some of the requests in flight.
     func close() {
         guard isOpen else { return }
+        if !client.isOpen, !answers.isEmpty { noteAbandonedReplies() }
         isOpen = false
         deliverable = process.simulator.network.below(requests.count + 1)
         process.connections.removeAll { $0 === self }
@@ -99,9 +100,13 @@ final class SimulatedConnection: NodeWire {
     }
 
     func abort() {
-        let hasRepliesInFlight = isOpen && inbox == nil && !answers.isEmpty
-        if hasRepliesInFlight, hasReplacement { process.simulator.annotate(.abandonsReplies(of: node), process: process.index) }
+        if isOpen, client.isOpen, !answers.isEmpty { noteAbandonedReplies() }
         close()
+    }
+
+    /// Records that the client doesn't read this connection's replies, if that is because it has another connection.
+    func noteAbandonedReplies() {
+        if inbox == nil, hasReplacement { process.simulator.annotate(.abandonsReplies(of: node), process: process.index) }
     }
 
     private var hasReplacement: Bool { process.connections.contains { $0 !== self && $0.node == node && $0.inbox == nil } }

@@ -24,6 +24,7 @@ extension Simulator {
             failoverOverlap: options.failoverNodes > 0 ? options.failoverTiming.overlap : nil,
             distance: options.nodes > 1 ? Nanoseconds(longestRoundTrip) : nil)
         record(.configured(settings))
+        if options.mayLoseKeys { record(.keysMayVanish) }
         // A slow network delays each process in its own way.
         for process in 0..<options.processes where !isQuick {
             impair(servers.indices, .degraded, until: options.hostile + options.spike + options.delayMax * 8, for: process)

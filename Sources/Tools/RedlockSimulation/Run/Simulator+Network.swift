@@ -71,6 +71,7 @@ extension Simulator {
         }
         guard let answer = connection.answers.popFirst(), connection.isOpen, !connection.isForgotten else { return }
         guard let bytes = answer else { return connection.close() }
+        guard connection.client.isOpen else { return connection.noteAbandonedReplies() }
         // TCP cuts where it likes.
         let cut = network.chance(1, in: 8) ? network.below(bytes.count) : 0
         if cut > 0 {

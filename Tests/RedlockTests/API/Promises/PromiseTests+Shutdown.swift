@@ -80,7 +80,7 @@ extension PromiseTests {
     func `a body that drains after another service has failed still frees its lock`(kind: LockKind, seconds: Int) async throws {
         try await PromiseCell.run(kind, .atOnce) { cell in
             // A lease without a body may never be released, and must not keep the client.
-            let forgotten = try await cell.client.acquire("forgotten", ttl: .seconds(60))
+            let forgotten = try await cell.client.acquire("forgotten", ttl: .seconds(60), options: .manual)
             let call = await Self.serve(cell, drain: .seconds(seconds)) { _ in throw ObservedCall.BodyError() }
             await cell.fleet.advance(by: .seconds(8))
             #expect(try await cell.takenLocks() == kind.locks)

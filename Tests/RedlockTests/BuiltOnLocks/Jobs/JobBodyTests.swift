@@ -6,8 +6,6 @@ import Testing
 
 /// What becomes of a job whose body is cut off or throws, and what the log says. In virtual time.
 @Suite(.takesTurns, .timeLimit(.minutes(5)), .namesSeed) struct JobBodyTests {
-    private static let warning = "warning a job has returned after it was cancelled, and counts as completed"
-
     /// Cuts off a job's first run by an outage or a deployment, and gives a second process the time to repeat it.
     private func cutOff(_ deployment: JobDeployment, byOutage: Bool, in fleet: TestFleet) async throws {
         try deployment.start(0)
@@ -24,22 +22,18 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a body that swallows its cancellation completes with a warning, and an operator can run it again`(byOutage: Bool) async throws {
+    func `a body that swallows its cancellation has not completed, and is retried`(byOutage: Bool) async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
             let invoices = Backend(fleet, items: 60, latency: .seconds(1))
             let deployment = JobDeployment(fleet, period: .seconds(600)) { _ in
                 for invoice in try await invoices.unsent() { try? await invoices.send(invoice) }
             }
             try await cutOff(deployment, byOutage: byOutage, in: fleet)
-            #expect(deployment.runs.count == 1)
-            #expect(try await !invoices.unsent().isEmpty)
-
-            try await deployment.change(.runNow)
-            await fleet.advance(by: .seconds(120))
             try await deployment.stopAll()
+            #expect(deployment.runs.map(\.attempt) == [1, 2])
             #expect(try await invoices.unsent().isEmpty)
-            #expect(deployment.log.count("info a job has completed") == 2)
-            for text in [Self.warning, "--run-now", "Task.checkCancellation()"] { #expect(deployment.log.count(text) == 1) }
+            #expect(deployment.log.count("info a job has completed") == 1)
+            #expect(deployment.log.count("a job has failed, and will be tried again") == 1)
         }
     }
 
@@ -55,7 +49,6 @@ import Testing
             #expect(deployment.runs.map(\.isCompleted) == [false, true])
             #expect(await invoices.done == Array(0..<60))
             #expect(deployment.log.count("info a job has completed") == 1)
-            #expect(deployment.log.count(Self.warning) == 0)
         }
     }
 

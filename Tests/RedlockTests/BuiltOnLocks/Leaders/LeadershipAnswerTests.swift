@@ -46,7 +46,7 @@ import ServiceLifecycle
     @Test func `nodes that have forgotten the leader in a restart do not say that nobody leads`() async throws {
         try await TestFleet.inVirtualTime(nodes: 3) { fleet in
             let redlock = try await fleet.connectedClient { $0.holderName = "web-1" }
-            let lease = try await redlock.acquire("scheduler", ttl: .seconds(60))
+            let lease = try await redlock.acquire("scheduler", ttl: .seconds(60), options: .manual)
             let seen = Shared<[String]>([])
             let observer = Task {
                 for await leader in redlock.leader(of: "scheduler") { seen.withLock { $0.append(leader?.name ?? "nobody") } }

@@ -183,7 +183,9 @@ import Testing
             await fleet.advance(by: .seconds(1))
             let start = fleet.elapsed
             try await other.semaphore("pool", permits: 2).withPermit {}
-            let error = await #expect(throws: RedlockError.self) { try await other.semaphore("pool", permits: 1).acquire(ttl: .zero) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await other.semaphore("pool", permits: 1).acquire(ttl: .zero, options: .manual)
+            }
             #expect(error?.code == .invalidConfiguration)
             #expect(fleet.elapsed == start && waiter.outcome == .pending)
         }
@@ -194,7 +196,9 @@ import Testing
             let doomed = try await fleet.connectedClient().semaphore("pool", permits: 2)
             let other = try await fleet.connectedClient().semaphore("pool", permits: 2)
             await fleet.delay(node: 1, by: .milliseconds(30))
-            let waiter = TimedCall(in: fleet) { try await doomed.acquire(ttl: .milliseconds(20), waiting: .seconds(60)).lease }
+            let waiter = TimedCall(in: fleet) {
+                try await doomed.acquire(ttl: .milliseconds(20), waiting: .seconds(60), options: .manual).lease
+            }
             await fleet.advance(by: .seconds(2))
             let call = TimedCall(in: fleet) { try await other.acquire(waiting: .seconds(60)).lease }
             await fleet.advance(by: .seconds(5))

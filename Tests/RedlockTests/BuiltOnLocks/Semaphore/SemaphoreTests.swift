@@ -26,7 +26,7 @@ struct SemaphoreTests {
                     }
                 }
                 while inside.withLock({ $0 < 40 }) { try await fleet.clock.sleep(for: .milliseconds(2)) }
-                let none = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl)
+                let none = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl, options: .manual)
                 #expect(none == nil)
                 inside.withLock { $0 += 1 }
                 try await group.waitForAll()
@@ -44,11 +44,11 @@ struct SemaphoreTests {
             for _ in 0..<10 { try await semaphore.withPermit(ttl: ttl) { #expect($0.slot == 17) } }
             // On three nodes: each permit is acquired, extended at most once and released, and all are surveyed once or twice.
             #expect(await fleet.commands() - before < 3 * (10 * 3 + 2 * 40 + 20))
-            let last = try #require(try await semaphore.tryAcquire(ttl: ttl))
-            let none = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl)
+            let last = try #require(try await semaphore.tryAcquire(ttl: ttl, options: .manual))
+            let none = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl, options: .manual)
             #expect(none == nil)
             await last.lease.release()
-            let free = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl)
+            let free = try await other.semaphore("reports", permits: 40).tryAcquire(ttl: ttl, options: .manual)
             #expect(free?.slot == 17)
             await free?.lease.release()
         }
@@ -60,7 +60,9 @@ struct SemaphoreTests {
             for slot in 0..<6 { await fleet.take("reports#\(slot)") }
             let first = one.semaphore("reports", permits: 6)
             let second = other.semaphore("reports", permits: 6)
-            let waiting = [first, second].map { semaphore in Task { try await semaphore.acquire(ttl: ttl, waiting: .seconds(50)) } }
+            let waiting = [first, second].map { semaphore in
+                Task { try await semaphore.acquire(ttl: ttl, waiting: .seconds(50), options: .manual) }
+            }
             try await fleet.clock.sleep(for: .milliseconds(30))
             await fleet.free("reports#\(slot)")
             await fleet.free("reports#\((slot + 1) % 6)")
@@ -81,7 +83,8 @@ struct SemaphoreTests {
             let errors = await withTaskGroup(of: RedlockError?.self) { group in
                 for _ in 0..<100 {
                     group.addTask {
-                        do throws(RedlockError) { _ = try await semaphore.acquire(ttl: ttl, waiting: .seconds(3)) } catch { return error }
+                        do throws(RedlockError) { _ = try await semaphore.acquire(ttl: ttl, waiting: .seconds(3), options: .manual) } catch
+                        { return error }
                         return nil
                     }
                 }
@@ -98,7 +101,7 @@ struct SemaphoreTests {
     func turns() async throws {
         try await withTwoVirtualClients { fleet, one, _ in
             let semaphore = one.semaphore("reports", permits: 2)
-            let held = [try await semaphore.acquire(ttl: ttl), try await semaphore.acquire(ttl: ttl)]
+            let held = [try await semaphore.acquire(ttl: ttl, options: .manual), try await semaphore.acquire(ttl: ttl, options: .manual)]
             let order = Shared<[Int]>([])
             try await withThrowingTaskGroup { group in
                 for number in 0..<5 {
@@ -180,7 +183,7 @@ struct SemaphoreTests {
         try await withTwoVirtualClients { fleet, one, _ in
             await fleet.take("reports#0")
             let semaphore = one.semaphore("reports", permits: 1)
-            let tasks = (0..<3).map { _ in Task { try await semaphore.acquire(ttl: ttl, waiting: .seconds(600)) } }
+            let tasks = (0..<3).map { _ in Task { try await semaphore.acquire(ttl: ttl, waiting: .seconds(600), options: .manual) } }
             await fleet.settle()
             tasks[1].cancel()
             #expect(await #expect(throws: RedlockError.self) { try await tasks[1].value }?.code == .cancelled)
@@ -205,7 +208,7 @@ struct SemaphoreTests {
             await fleet.take("reports#0")
             await fleet.take("reports#1")
             await fleet.take("reports#2")
-            let none = try await semaphore.tryAcquire(ttl: ttl)
+            let none = try await semaphore.tryAcquire(ttl: ttl, options: .manual)
             #expect(none == nil)
             await redlock.shutdown()
             func calls(_ outcome: String) -> Int? {

@@ -37,11 +37,11 @@ import Testing
 
     @Test func `three dead nodes of five are an outage and not contention`() async throws {
         try await withVirtualClient(nodes: 5) { fleet, redlock in
-            let before = try await redlock.acquire("before", ttl: .seconds(60))
+            let before = try await redlock.acquire("before", ttl: .seconds(60), options: .manual)
             for node in 1...3 { await fleet.kill(node: node) }
             try await fleet.advance(until: "a try says unreachable") {
                 do {
-                    let lease = try await redlock.tryAcquire("r", ttl: .seconds(5))
+                    let lease = try await redlock.tryAcquire("r", ttl: .seconds(5), options: .manual)
                     await lease?.release()
                     return false
                 } catch let error as RedlockError {
@@ -91,12 +91,12 @@ import Testing
 
     @Test func `an outage is also reported to a call that is queued behind another task of the client`() async throws {
         try await withVirtualClient { fleet, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(60))
-            let first = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(600)) }
+            let lease = try await redlock.acquire("r", ttl: .seconds(60), options: .manual)
+            let first = Task { try await redlock.acquire("r", ttl: .seconds(60), waiting: .seconds(600), options: .manual) }
             await fleet.settle()
             func askBehind() async -> RedlockError.Code? {
                 do throws(RedlockError) {
-                    try await redlock.acquire("r", ttl: .seconds(60), waiting: .milliseconds(100)).release()
+                    try await redlock.acquire("r", ttl: .seconds(60), waiting: .milliseconds(100), options: .manual).release()
                     return nil
                 } catch {
                     return error.code

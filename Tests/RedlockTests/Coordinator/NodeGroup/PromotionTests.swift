@@ -18,7 +18,7 @@ import Testing
                 try await fleet.failOver(node: 1)
                 try await withClient(of: fleet, Self.failsOver) { theirs in
                     let error = await #expect(throws: RedlockError.self) {
-                        try await theirs.acquire("r", ttl: .seconds(5), waiting: .seconds(60))
+                        try await theirs.acquire("r", ttl: .seconds(5), waiting: .seconds(60), options: .manual)
                     }
                     #expect(error?.code == .contended)
                 }
@@ -40,13 +40,13 @@ import Testing
     @Test(arguments: [1, 3])
     func `new locks pause for X plus Q after a failover, and then get larger fencing tokens`(nodes: Int) async throws {
         try await withVirtualClient(nodes: nodes, Self.failsOver) { fleet, redlock in
-            let first = try await redlock.acquire("r", ttl: .seconds(5))
+            let first = try await redlock.acquire("r", ttl: .seconds(5), options: .manual)
             await first.release()
             for node in 1...nodes { try await fleet.failOver(node: node) }
             let promotedAt = fleet.elapsed
             await fleet.advance(by: .seconds(5))
             #expect(redlock.outage?.description.contains("failed over") == true, "\(String(describing: redlock.outage))")
-            let second = try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(60))
+            let second = try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(60), options: .manual)
             #expect((Duration.milliseconds(27_800) ... .seconds(30)).contains(fleet.elapsed - promotedAt))
             #expect(second.fencingToken > first.fencingToken)
             await second.release()
@@ -113,7 +113,7 @@ import Testing
 
     @Test func `a holder learns of its lost key even if the role check behind its extension gets an error`() async throws {
         try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
-            let lease = try await redlock.acquire("r", ttl: .seconds(20))
+            let lease = try await redlock.acquire("r", ttl: .seconds(20), options: .manual)
             await fleet.advance(by: .milliseconds(100))
             await fleet.free("r")
             await fleet.delay(node: 1, by: .milliseconds(100))
@@ -133,7 +133,7 @@ import Testing
             let held = try await redlock.acquire("held", ttl: .seconds(6), options: .extending)
             var token: UInt64 = 0
             for _ in 0..<3 {
-                let released = try await redlock.acquire("r", ttl: .seconds(20))
+                let released = try await redlock.acquire("r", ttl: .seconds(20), options: .manual)
                 #expect(released.fencingToken > token)
                 token = released.fencingToken
                 for node in 1...nodes { try await fleet.failOverAsPlanned(node: node) }
@@ -143,7 +143,7 @@ import Testing
                 #expect(fleet.elapsed - promotedAt < .seconds(2))
                 await fleet.advance(by: .seconds(7))
                 try await withClient(of: fleet, Self.failsOver) { theirs in
-                    let lease = try await theirs.tryAcquire("held", ttl: .seconds(5))
+                    let lease = try await theirs.tryAcquire("held", ttl: .seconds(5), options: .manual)
                     #expect(lease == nil)
                 }
             }
@@ -179,7 +179,9 @@ import Testing
     @Test func `an outage without a known end has no retryAfter`() async throws {
         try await withVirtualClient(nodes: 1, Self.failsOver) { fleet, redlock in
             await fleet.kill(node: 1)
-            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(3)) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.acquire("r", ttl: .seconds(5), waiting: .seconds(3), options: .manual)
+            }
             #expect(error?.code == .unreachable && error?.retryAfter == nil)
         }
     }
@@ -206,7 +208,9 @@ import Testing
             let lease = try await redlock.acquire("r", ttl: .seconds(3), options: .extending)
             try await fleet.failOver(node: 1)
             #expect(await lease.waitForLoss() == .unreachable)
-            let error = await #expect(throws: RedlockError.self) { try await redlock.acquire("r", ttl: .seconds(3), waiting: .seconds(30)) }
+            let error = await #expect(throws: RedlockError.self) {
+                try await redlock.acquire("r", ttl: .seconds(3), waiting: .seconds(30), options: .manual)
+            }
             #expect(error?.code == .unreachable)
         }
     }
@@ -218,7 +222,7 @@ import Testing
                 try await fleet.restartNow(node: 1)
                 try await withClient(of: fleet, { $0.maxTTL = .seconds(3) }) { theirs in
                     let error = await #expect(throws: RedlockError.self) {
-                        try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(15))
+                        try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(15), options: .manual)
                     }
                     #expect(error?.code == .contended)
                 }

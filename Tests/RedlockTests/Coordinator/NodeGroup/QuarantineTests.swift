@@ -14,7 +14,7 @@ import Testing
                 for node in 1...(nodes / 2 + 1) { try await fleet.restartNow(node: node) }
                 // The lease can neither be extended nor taken. The holder is told to stop, and only then can another client get the lock.
                 let loss = Task { await lease.waitForLoss() }
-                let next = try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(50))
+                let next = try await theirs.acquire("r", ttl: .seconds(1), waiting: .seconds(50), options: .manual)
                 #expect(!lease.isValid)
                 #expect(next.fencingToken > lease.fencingToken)
                 #expect(await loss.value == .unreachable)

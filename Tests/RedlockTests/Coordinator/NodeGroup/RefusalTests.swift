@@ -17,8 +17,8 @@ import Testing
     }
 
     private static func hold(_ kind: Kind, with redlock: Redlock) async throws -> Lease {
-        if kind == .permit { return try await redlock.semaphore("r", permits: 1).acquire(ttl: .seconds(60)).lease }
-        return try await redlock.acquire("r", kind == .writerBehindReader ? .shared : .exclusive, ttl: .seconds(60))
+        if kind == .permit { return try await redlock.semaphore("r", permits: 1).acquire(ttl: .seconds(60), options: .manual).lease }
+        return try await redlock.acquire("r", kind == .writerBehindReader ? .shared : .exclusive, ttl: .seconds(60), options: .manual)
     }
 
     private static func wait(_ kind: Kind, with redlock: Redlock, then body: @escaping @Sendable () -> Void) async throws {

@@ -15,7 +15,7 @@ import Testing
         try await withClient(of: fleet, { $0.nodes.removeLast() }) { old in
             let first = try await withClient(of: fleet, { $0.nodes = [$0.nodes[0]] }) { other in
                 try await other.withLock("r") { _ in
-                    let lease = try await old.acquire("r", ttl: .seconds(60))
+                    let lease = try await old.acquire("r", ttl: .seconds(60), options: .manual)
                     // Server 0 must refuse the request before the other lock is released.
                     await fleet.settle()
                     return lease
@@ -26,7 +26,7 @@ import Testing
             return try await withClient(of: fleet, { $0.nodes.remove(at: 2) }) { new in
                 defer { #expect(first.isValid) }
                 do {
-                    return try await new.acquire("r", ttl: .seconds(10), waiting: .seconds(1)).isValid
+                    return try await new.acquire("r", ttl: .seconds(10), waiting: .seconds(1), options: .manual).isValid
                 } catch RedlockError.contended {
                     return false
                 }
@@ -90,7 +90,7 @@ private final class Turns: Sendable {
 
     func take(with redlock: Redlock, as list: List, on clock: any Clock<Duration>) async throws {
         while !state.withLock(\.isOver) {
-            guard let lease = try? await redlock.acquire("r", ttl: .seconds(2), waiting: .seconds(1)) else { continue }
+            guard let lease = try? await redlock.acquire("r", ttl: .seconds(2), waiting: .seconds(1), options: .manual) else { continue }
             state.withLock { state in
                 if let other = state.holder, lease.isValid, other.isValid { state.overlaps += 1 }
                 state.holder = lease
