@@ -10,20 +10,14 @@ final class JobPeriods: Sendable {
     /// Enough for the recorded period, the current one, and those that follow them.
     private static let capacity = 4
 
-    private let schedule: CalendarSchedule
-    private let timesAtStart: ScheduledTimes
+    private let times: ScheduledTimes
     private let recent = Mutex<[JobPeriod]>([])
 
-    init(_ schedule: CalendarSchedule, of job: String) throws(RedlockError) {
-        self.schedule = schedule
-        timesAtStart = try ScheduledTimes(schedule, of: job)
-    }
+    init(_ times: ScheduledTimes) { self.times = times }
 
     func period(containing timeMs: Int64) -> JobPeriod {
         recent.withLock { recent in
             if let known = recent.first(where: { $0.startMs <= timeMs && timeMs < $0.endMs }) { return known }
-            // The machine's time zone data may be updated while a service runs.
-            let times = (try? ScheduledTimes(schedule)) ?? timesAtStart
             let dates = times.period(containing: Date(timeIntervalSince1970: Double(timeMs) / 1_000))
             let period = JobPeriod(startMs: Self.milliseconds(dates.lowerBound), endMs: Self.milliseconds(dates.upperBound))
             recent = recent.suffix(Self.capacity - 1) + [period]

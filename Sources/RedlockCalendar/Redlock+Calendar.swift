@@ -27,7 +27,7 @@ extension Redlock {
         options: LeaseOptions = .extending,
         @_inheritActorContext @_implicitSelfCapture _ body: @escaping @Sendable (JobRun) async throws -> Void
     ) async throws(RedlockError) {
-        let periods = try JobPeriods(schedule, of: name)
+        let periods = JobPeriods(try ScheduledTimes(schedule, of: name))
         let jobSchedule = JobSchedule(limits: limits) { periods.period(containing: $0) }
         try await runJob(name, on: jobSchedule, ttl: ttl, options: options, body: body)
     }

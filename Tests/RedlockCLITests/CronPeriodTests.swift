@@ -110,5 +110,6 @@ struct CronPeriodTests {
         #expect(try skips(among: [2], began: 1, periodEnd: 2, cronPeriod: 1).isEmpty, "the job used to be hourly")
         #expect(try skips(among: [2, 22, 23.5, 26], began: 0, periodEnd: 24, cronPeriod: nil) == [2, 22])
         #expect(try skips(among: [1.5, 2], began: 1, periodEnd: 2, cronPeriod: nil) == [1.5])
+        #expect(try skips(among: [2, 26], began: 0, periodEnd: 24 * 7, cronPeriod: nil) == [2])
     }
 }

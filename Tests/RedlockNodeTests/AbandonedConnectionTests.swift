@@ -45,7 +45,7 @@ import Testing
         let connection = try #require(abandon(NodeTicket(.acquire, lease: 1, round: 5), NodeTicket(.release, lease: 1, round: 4)))
         connection.closeIfUndone()
         loop.advanceTime(by: .seconds(2))
-        #expect(wire.events == ["abort"] && !connection.isAwaiting(NodeTicket(.release, lease: 1, round: 6)))
+        #expect(wire.events == ["abort"] && !connection.awaitsRollback(of: 1, requestedIn: RoundID(5)))
     }
 
     @Test func `a rollback that the socket has already is enough`() throws {

@@ -33,9 +33,9 @@ extension Redlock {
     ///   - body: The closure to run while holding the lock. It receives the lease, but can omit the parameter.
     /// - Returns: The closure's result.
     /// - Throws: Any error from the closure, and the same errors as
-    ///   ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``. Also `lost` if the lease was lost before the closure
-    ///   finished, and `shutDown` if ``shutdown(grace:)`` cancelled the closure. If the closure throws after it was
-    ///   signaled to stop, the call always throws `lost` or `shutDown`, with the closure's error in
+    ///   ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``. Also `lost` if the closure was signaled to stop,
+    ///   finished too late, or the release showed that the lock was gone, and `shutDown` if ``shutdown(grace:)``
+    ///   cancelled the closure. These two errors take the place of any error from the closure, which is then in
     ///   ``RedlockError/underlyingError``.
     public func withLock<Result>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
@@ -138,7 +138,8 @@ extension Redlock {
     /// - Returns: The closure's result.
     /// - Throws: Any error from the closure, and the same errors as
     ///   ``acquire(_:_:ttl:waiting:options:)-(String,_,_,_,_)``. Also `lost` or `shutDown` if the lease ended before
-    ///   the closure finished, or if the closure threw after it was signaled to stop.
+    ///   the closure finished, if the closure threw after it was signaled to stop, or if the release showed that the
+    ///   lock was gone.
     public func withUninterruptedLock<Result: ~Copyable>(
         _ resource: String, _ mode: LockMode = .exclusive, ttl: Duration? = nil, waiting: Duration? = nil,
         options: LeaseOptions = .extending, _ body: (Lease) async throws -> Result

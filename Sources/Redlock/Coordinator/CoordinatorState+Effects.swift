@@ -64,6 +64,7 @@ extension CoordinatorState {
             metrics(for: record)?.note(.extended(left: record.validUntil - now))
             record.publishValidity()
             record.loopState.lastExtensionFailure = nil
+            record.loopState.nodesWithRestoredKey = .empty
             if requested { record.loopState.resumeChangeCall(with: .success(())) }
         case .raised:
             record.publishValidity()

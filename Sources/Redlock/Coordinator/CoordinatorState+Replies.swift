@@ -36,10 +36,7 @@ extension CoordinatorState {
         guard let record = leases[ticket.lease] else { return }
         if ticket.kind.mayHaveStoredToken(given: vote) { record.loopState.recordPossibleKey(on: id, answering: round) }
         if vote == .unknown, ticket.kind.takesLock { record.loopState.nodesWithAbandonedRequest.insert(id) }
-        if vote == .restored, let index = record.loopState.releases.lastIndex(where: \.wasHeld) {
-            // The release behind this extension finds the restored key, and so can't show that it was gone.
-            noteMissingToken(of: record, releaseAt: index, on: id)
-        }
+        if vote == .restored { noteRestoredKey(of: record, on: id, in: round) }
         let vote = ticket.kind.isExtension ? discounting(vote, of: id, onExtensionOf: record) : vote
         if record.loopState.status.openRound != round {
             // The votes beyond a quorum arrive after their round is decided, and most need no full step.
@@ -118,14 +115,23 @@ extension CoordinatorState {
             if let rejectedAt, record.loopState.releases[index].wasHeld {
                 nodeGroup.log.warnIfReleaseIsDenied(of: record.resource, by: node, at: rejectedAt)
             }
-            let isSettled = record.loopState.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt)
+            let isSettled = record.loopState.recordReleaseReply(at: index, from: node, rejectedAt: rejectedAt, reportsLoss: record.hasBody)
             if isSettled, record.cooldown != nil { warnIfCooldownIsMissing(of: record, at: environment.now()) }
             if isSettled || rejectedAt != nil { leases.reschedule(record) }
         }
     }
 
+    /// Remembers that a node lacked a lease's key. A release would find the restored key, and so can't show that (C28).
+    private func noteRestoredKey(of record: LeaseRecord, on node: NodeID, in round: RoundID) {
+        if let index = record.loopState.releases.lastIndex(where: \.wasHeld) {
+            noteMissingToken(of: record, releaseAt: index, on: node)
+        } else if record.loopState.status.openRound == round {
+            record.loopState.nodesWithRestoredKey.insert(node)
+        }
+    }
+
     /// Handles a node that has not found a released token, and reports a loss once a quorum has lacked it (C28).
-    private func noteMissingToken(of record: LeaseRecord, releaseAt index: Int, on node: NodeID) {
+    func noteMissingToken(of record: LeaseRecord, releaseAt index: Int, on node: NodeID) {
         let wasUsed = record.loopState.releases[index].wasHeld && !record.loopState.isUnused
         guard wasUsed, record.phase == .released, !record.wasMissingAtRelease else { return }
         // After the validity, the key may have expired.

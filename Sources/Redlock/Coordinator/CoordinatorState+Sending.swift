@@ -77,6 +77,9 @@ extension CoordinatorState {
             release.recordAbsentToken(on: nodesOpenToOthers(among: configuration.quorum.everyone.subtracting(nodes), at: now))
         }
         leases.track(release, of: record)
+        for node in record.loopState.nodesWithRestoredKey {
+            noteMissingToken(of: record, releaseAt: record.loopState.releases.count - 1, on: node)
+        }
         nodeGroup.countBatchedRequest()
         if !record.loopState.nodesWithAbandonedRequest.isEmpty { undoAbandonedRequests(with: release, of: record) }
         addToBatch(release, of: record, to: nodes)
@@ -97,7 +100,8 @@ extension CoordinatorState {
         let ticket = NodeTicket(.release, lease: id, round: release.number.number)
         for node in record.loopState.nodesWithAbandonedRequest {
             let client = nodeGroup.nodes[node.index]
-            guard let connection = client.link.abandoned, connection.isAwaiting(ticket) else { continue }
+            guard let connection = client.link.abandoned, connection.awaitsRollback(of: id, requestedIn: release.footprint.firstRound)
+            else { continue }
             if release.wasHeld {
                 connection.abort()
                 continue

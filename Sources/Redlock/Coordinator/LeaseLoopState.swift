@@ -34,6 +34,8 @@ struct LeaseLoopState {
     var nodesWithForeignKey = NodeSet.empty
     /// The nodes that may still get a request for the lock, over a connection that was replaced.
     var nodesWithAbandonedRequest = NodeSet.empty
+    /// The nodes on which an extension has restored the key, and no accepted extension has shown yet that this was harmless.
+    var nodesWithRestoredKey = NodeSet.empty
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
     /// Nil once the coordinator has accepted the request.
@@ -84,9 +86,11 @@ struct LeaseLoopState {
     /// Records a node's reply to `releases[index]`, and resumes the caller of `release` once the lock is free for others, and it is
     /// known whether the lock was gone before.
     ///
-    /// - Parameter rejectedAt: when the node answered with an error; nil if it has executed the release.
+    /// - Parameters:
+    ///   - rejectedAt: when the node answered with an error; nil if it has executed the release.
+    ///   - reportsLoss: whether the caller's result depends on that knowledge. Otherwise, the caller doesn't wait for it.
     /// - Returns: whether no node owes a reply any more, so that the release was removed.
-    mutating func recordReleaseReply(at index: Int, from node: NodeID, rejectedAt: Instant?) -> Bool {
+    mutating func recordReleaseReply(at index: Int, from node: NodeID, rejectedAt: Instant?, reportsLoss: Bool) -> Bool {
         if let rejectedAt {
             releases[index].recordRejection(by: node, at: rejectedAt)
         } else {
@@ -95,7 +99,7 @@ struct LeaseLoopState {
         let isSettled = releases[index].isSettled
         // The caller waits only for the last release, because the earlier ones are rollbacks of failed attempts.
         if isReleaseAwaited, index == releases.count - 1 {
-            let awaitsVerdict = !isUnused && releases[index].mayProveMissing
+            let awaitsVerdict = reportsLoss && !isUnused && releases[index].mayProveMissing
             if isSettled || (releases[index].isConfirmed && !awaitsVerdict) { resumeReleaseCall() }
         }
         if isSettled { releases.remove(at: index) }

@@ -3,7 +3,8 @@
 /// A node that fails every request would otherwise collect one `PendingRelease` for each attempt. Nodes answer in order,
 /// so when one rejects a release, its votes on that token's requests are known.
 package struct TokenFootprint: Hashable, Sendable {
-    private let firstRound: RoundID
+    /// The round in which the token was first requested.
+    package let firstRound: RoundID
     /// The nodes that were asked to store the token, and have answered nothing but errors since.
     private var untouched: NodeSet
     /// Whether the token may be in a wait queue. If not, its release needs no permissions for the queue.

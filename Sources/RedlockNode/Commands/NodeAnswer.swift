@@ -6,9 +6,9 @@ package struct NodeAnswer: Hashable, Sendable {
     /// The node's vote, or nil if the node has forgotten the script (after SCRIPT FLUSH or a restart). The request must
     /// then be sent again with the script's source.
     ///
-    /// A release is `granted` if the node had the token, and `refused` if it did not. Either way, nothing of the token is
-    /// left there, and the same holds for `ignored`, a refusal that is no evidence of a loss. `failed` means that the node reported an error. `unknown` means that the connection ended first, so the
-    /// release must be retried.
+    /// A release is `granted` if the node had the token, and `refused` if it did not. It is `ignored` if the node lacked the
+    /// token, but that shows no loss (C28). In all three cases, nothing of the token is left there. `failed` means that the node
+    /// reported an error. `unknown` means that the connection ended first, so the release must be retried.
     package let vote: Vote?
 
     init(_ ticket: NodeTicket, _ vote: Vote) {

@@ -1,5 +1,5 @@
 import NIOCore
-import RedlockCore
+package import RedlockCore
 
 // The problem: a proxy or a stalled server may still have a request of a connection that the client has given up. If the
 // rollback goes only over the next connection, it can overtake that request, whose key then stays for its whole ttl. Every
@@ -31,10 +31,8 @@ package final class AbandonedConnection {
         eventLoop.scheduleTask(in: Self.longestWait) { bound.value.abort() }
     }
 
-    /// Whether a request lacks the release that has this ticket.
-    package func isAwaiting(_ release: NodeTicket) -> Bool {
-        wire != nil && requests[release.lease]?.isBefore(RoundID(release.round)) == true
-    }
+    /// Whether the socket has this request of a lease, and lacks its rollback.
+    package func awaitsRollback(of lease: UInt32, requestedIn round: RoundID) -> Bool { wire != nil && requests[lease] == round }
 
     /// Writes rollbacks, and closes the socket after the last one.
     package func write(_ rollbacks: CommandBatch) {
@@ -52,6 +50,6 @@ package final class AbandonedConnection {
 
     private func record(_ ticket: NodeTicket) {
         if ticket.kind.takesLock { requests[ticket.lease] = RoundID(ticket.round) }
-        if ticket.kind.isRelease, isAwaiting(ticket) { requests[ticket.lease] = nil }
+        if ticket.kind.isRelease, requests[ticket.lease]?.isBefore(RoundID(ticket.round)) == true { requests[ticket.lease] = nil }
     }
 }

@@ -87,6 +87,21 @@ import Testing
         }
     }
 
+    @Test func `an extension that still waits for a silent node doesn't hide the loss`() async throws {
+        try await expectLosses(1) { fleet, redlock in
+            await expectLost {
+                try await redlock.withLock("a") { lease in
+                    await fleet.settle()
+                    await fleet.free("a")
+                    await fleet.pause(node: 3)
+                    Task { try? await lease.extend() }
+                    await fleet.advance(by: .milliseconds(20))
+                }
+            }
+            await fleet.resume(node: 3)
+        }
+    }
+
     @Test func `a call that doesn't wait for the release succeeds, and the loss is only counted`() async throws {
         try await expectLosses(1, nodes: 1) { fleet, redlock in
             try await redlock.withLock("a", options: LeaseOptions(extendsItself: true, waitsForRelease: false)) { await fleet.free("a") }

@@ -50,7 +50,8 @@ struct ReleaseCommand: AsyncParsableCommand {
             EXIT STATUS
               0   the lock was released, or was already free
               64  usage error
-              69  the lock may still be stored on nodes that failed
+              69  the lock may still be stored on nodes that failed, or its job's record
+                  could not be changed
               74  the output could not be written
               75  the lock was not released, because another client holds it or you didn't
                   confirm. Also used if RESOURCE is free, but you may have meant a lock
@@ -87,8 +88,7 @@ struct ReleaseCommand: AsyncParsableCommand {
         let key = deployment.key(of: resource)
         let given = force ? nil : try readToken()
         var report = if let given { await release(key, token: given, deployment) } else { await forceRelease(key, deployment) }
-        let isFreed = force && report.verdict.status == 0
-        if isFreed, try await deployment.reopen(job: resource) {
+        if force, report.verdict.status == 0, try await reopenJob(deployment, after: report) {
             // The end of a cooldown implies this.
             if report.cooldown == nil { report.noteReopenedJob() }
         } else if report.verdict == .free {
@@ -98,6 +98,17 @@ struct ReleaseCommand: AsyncParsableCommand {
         }
         try StandardOutput.write(report, json: json)
         if report.verdict.status != 0 { throw ExitCode(report.verdict.status) }
+    }
+
+    /// Lets cron repeat a completed job with this name. A failure doesn't hide what has become of the lock.
+    private func reopenJob(_ deployment: Deployment, after report: ReleaseReport) async throws -> Bool {
+        do {
+            return try await deployment.reopen(job: resource)
+        } catch let failure as CommandFailure {
+            try StandardOutput.write(report, json: json)
+            let consequence = "the lock is free, but the job's record may still make `redlock run --once-per` skip it"
+            throw CommandFailure(status: failure.status, messages: [consequence] + failure.messages)
+        }
     }
 
     /// Why "free already" would mislead: the name is that of a semaphore in use, or a pattern that other locks match.

@@ -111,7 +111,7 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Option(
         help: ArgumentHelp(
-            "With --once-per, a local time at which cron starts the job. (default: 00:00; required for periods over 1h)",
+            "With --once-per, a local time at which cron starts the job. Required for periods over 1h.",
             valueName: "hh:mm"))
     var at: String?
 

@@ -75,8 +75,9 @@ struct CronPeriod: Sendable, Hashable {
         let isInCooldown = time + min(lead, .seconds(1)) < began + cooldown(at: began, utcOffset: utcOffset)
         // The run of another cron schedule says nothing about this one's periods.
         if let periodMs = run.cronPeriodMs { return periodMs == length.milliseconds && isInCooldown }
-        // `every` has periods of its own. One that is about to end may have ended by a correct clock.
-        let periodEnd = Duration.milliseconds(run.periodEndMs)
+        // `every` has periods of its own. One that is about to end may have ended by a correct clock. A longer one must not
+        // block the shorter schedule that has replaced it.
+        let periodEnd = min(.milliseconds(run.periodEndMs), began + length)
         return time + (isInCooldown ? .zero : lead) < periodEnd
     }
 
