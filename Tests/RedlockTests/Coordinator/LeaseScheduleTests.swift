@@ -205,7 +205,7 @@ import Testing
         tell(record, .releaseRequested)
         #expect(leases.openCount == 0 && leases[id] === record)
         #expect(!leases.haveBeenReleased(at: .all(3)) && leases.haveBeenReleased(at: .empty))
-        for node in 0..<3 { _ = record.loopState.recordReleaseReply(at: 0, from: NodeID(node), rejectedAt: nil) }
+        for node in 0..<3 { _ = record.loopState.recordReleaseReply(at: 0, from: NodeID(node), rejectedAt: nil, reportsLoss: false) }
         leases.reschedule(record)
         #expect(leases[id] == nil)
     }
