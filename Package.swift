@@ -141,7 +141,7 @@ let package = Package(
                 deque,
             ]),
         // Real redis-servers on loopback, the runner for child processes, and a TCP proxy that injects network faults.
-        .tool("RedisServers", dependencies: ["CHiredis", "RedlockNode"]),
+        .tool("RedisServers", dependencies: ["CHiredis", "RedlockCore", "RedlockNode"]),
         .tool("FaultyLinks", dependencies: [nioCore, nioPosix]),
 
         .command(

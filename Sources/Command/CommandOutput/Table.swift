@@ -99,22 +99,16 @@ package struct Table: Sendable {
 
 /// Word-wraps a text. The first line begins with `head`, and the other lines are indented by its width.
 ///
-/// Commands in backticks are never broken, so that they can be copied.
+/// Commands in backticks are never broken, so that they can be copied. Names in quotes are broken only if no line can hold them.
 package func wrapped(_ text: String, width: Int, after head: String = "") -> [String] {
     // On a narrow terminal, overlong lines are better than one word a line. A wide character needs two columns.
     let available = max(width - head.columns, min(minimumTextWidth, width), 2)
     guard text.columns > available else { return [head + text] }
-    // Every second piece is inside backticks. Its spaces are made unbreakable, unless the backticks are unbalanced.
-    let pieces = text.split(separator: "`", omittingEmptySubsequences: false)
-    let joined = pieces.enumerated().map {
-        $0.offset % 2 == 0 ? $0.element : $0.element.replacing(" ", with: unbreakable)
-    }
     var lines = [""]
-    for word in (pieces.count % 2 == 1 ? joined : pieces).joined(separator: "`").split(separator: " ") {
-        var word = word
+    for (text, isCommand) in words(in: text) {
+        var word = text[...]
         if lines[lines.count - 1].columns + 1 + word.columns > available, lines != [""] { lines.append("") }
-        let isBreakable = !word.contains(unbreakable)
-        while isBreakable, case let fitting = word.prefix(columns: available), fitting.endIndex < word.endIndex {
+        while !isCommand, case let fitting = word.prefix(columns: available), fitting.endIndex < word.endIndex {
             // One grapheme cluster can be wider than the line: a client's name may combine a hundred letters in one.
             let part = fitting.isEmpty ? word.prefix(1) : fitting
             lines[lines.count - 1] = String(part)
@@ -125,9 +119,35 @@ package func wrapped(_ text: String, width: Int, after head: String = "") -> [St
     }
     if lines.last == "" { lines.removeLast() }
     let margin = String(repeating: " ", count: head.columns)
-    return lines.enumerated().map { ($0.offset == 0 ? head : margin) + $0.element.replacing(unbreakable, with: " ") }
+    return lines.enumerated().map { ($0.offset == 0 ? head : margin) + $0.element }
+}
+
+/// Splits a text at each single space outside backticks and quotes. A line break can stand for one space, but not for several.
+private func words(in text: String) -> [(text: String, isCommand: Bool)] {
+    let bytes = Array(text.utf8)
+    let (space, backtick, quote, backslash) = (UInt8(ascii: " "), UInt8(ascii: "`"), UInt8(ascii: "\""), UInt8(ascii: "\\"))
+    func isSpace(_ index: Int) -> Bool { bytes.indices.contains(index) && bytes[index] == space }
+    func closingQuote(after start: Int) -> Int? {
+        var index = start + 1
+        while index < bytes.count, bytes[index] != quote { index += bytes[index] == backslash ? 2 : 1 }
+        return index < bytes.count ? index : nil
+    }
+    var words: [(text: String, isCommand: Bool)] = []
+    var (start, index, isCommand) = (0, 0, false)
+    while index <= bytes.count {
+        if index == bytes.count || isSpace(index) && !isSpace(index - 1) && !isSpace(index + 1) {
+            if start < index { words.append((String(decoding: bytes[start..<index], as: UTF8.self), isCommand)) }
+            (start, isCommand) = (index + 1, false)
+        } else if bytes[index] == backtick, let end = bytes[(index + 1)...].firstIndex(of: backtick) {
+            isCommand = isCommand || bytes[index..<end].contains(space)
+            index = end
+        } else if bytes[index] == quote, let end = closingQuote(after: index) {
+            index = end
+        }
+        index += 1
+    }
+    return words
 }
 
 /// The minimum width of wrapped text, in terminal columns, however deeply the text is indented.
 private let minimumTextWidth = 24
-private let unbreakable = "\u{A0}"

@@ -54,17 +54,21 @@ package enum Escaping {
     /// Escapes a name like ``visible(_:)``, and quotes it if it is empty or contains spaces or quotes.
     package static func name(_ text: String) -> String {
         let shown = visible(text)
-        return shown.isEmpty || shown.contains(" ") || shown.contains("\"")
-            ? "\"\(shown.replacing("\"", with: "\\\""))\"" : shown
+        let needsQuotes = shown.isEmpty || shown.utf8.contains(where: " \"".utf8.contains)
+        return needsQuotes ? "\"\(shown.replacingBytes(of: "\"", with: "\\\""))\"" : shown
     }
 
-    /// Quotes a word if a shell would interpret it.
-    package static func shellWord(_ word: String) -> String { Quoting.shellWord(word) }
+    /// Escapes a text that may have several lines, such as an error with a server's log. Later lines are indented, so that none passes
+    /// for a line of our own.
+    package static func paragraph(_ text: String) -> String {
+        text.unicodeScalars.split(separator: "\n", omittingEmptySubsequences: false).map { Quoting.oneLine(String($0)) }
+            .joined(separator: "\n    ")
+    }
 
     /// A name in a listing, written so that a shell passes exactly this name to the next command.
     ///
     /// A shell would cut the name at a NUL, and so name another lock. Such a name is escaped as by ``visible(_:)`` first.
-    package static func argument(_ name: String) -> String { shellWord(name.utf8.contains(0) ? visible(name) : name) }
+    package static func argument(_ name: String) -> String { Quoting.shellWord(name.utf8.contains(0) ? visible(name) : name) }
 
     /// Decodes bytes as UTF-8, or formats them in hexadecimal if they are not valid UTF-8.
     package static func text(_ bytes: some Collection<UInt8>) -> String {
@@ -73,11 +77,5 @@ package enum Escaping {
 
     package static func hexadecimal(_ bytes: some Collection<UInt8>) -> String {
         bytes.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-    }
-
-    /// Escapes text for XML, HTML and SVG, including attribute values in double quotes.
-    package static func markup(_ text: String) -> String {
-        text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;").replacing(
-            "\"", with: "&quot;")
     }
 }

@@ -1,3 +1,5 @@
+import RedlockCore
+
 extension Redlock {
     /// The reason why a holder must stop its work, as returned by ``Lease/waitForLoss()``.
     ///
@@ -72,5 +74,5 @@ extension LeaseLoss {
     public func hash(into hasher: inout Hasher) { hasher.combine(reason) }
 
     /// A human-readable explanation of the loss, including any known details about the incident.
-    public var description: String { detail ?? reason.rawValue }
+    public var description: String { Quoting.oneLine(detail ?? reason.rawValue) }
 }

@@ -8,6 +8,9 @@ package enum Quoting {
         return text.unicodeScalars.map { disturbsLine($0) ? swiftEscape($0) : String($0) }.joined()
     }
 
+    /// A name in an error message: on one line, in quotes, and cut after 200 characters.
+    package static func inMessage(_ name: String) -> String { "\"\(oneLine(String(name.unicodeScalars.prefix(200))))\"" }
+
     /// The text as one word for a shell, quoted only if the shell would interpret it. The text must not contain a NUL.
     ///
     /// Invisible characters cannot be copied from a terminal, so they need `$'…'`, which bash, zsh and POSIX.1-2024 have.
@@ -41,12 +44,40 @@ package enum Quoting {
         return "\"\(escaped.joined())\""
     }
 
+    /// The text for XML, HTML and SVG, including attribute values in double quotes. Line breaks stay.
+    package static func markup(_ text: String) -> String {
+        text.unicodeScalars.map { scalar -> String in
+            if let entity = entities[scalar] { return entity }
+            // XML has no way to write most control characters, U+FFFE or U+FFFF.
+            let isForbidden = scalar != "\n" && disturbsLine(scalar) || scalar.properties.isNoncharacterCodePoint
+            return isForbidden ? swiftEscape(scalar) : String(scalar)
+        }.joined()
+    }
+
+    /// Encoded JSON with `\uXXXX` for each invisible character that the encoder has left as it is. A parser reads the same values.
+    ///
+    /// - Parameter isASCII: whether to escape all other characters outside ASCII too.
+    package static func json(_ encoded: String, isASCII: Bool = false) -> String {
+        if encoded.utf8.allSatisfy({ $0 < 0x7F }) { return encoded }
+        var result = ""
+        for scalar in encoded.unicodeScalars {
+            // The control characters below the space are the encoder's own layout.
+            if scalar.value < 0x7F || !isASCII && scalar.isVisible {
+                result.unicodeScalars.append(scalar)
+            } else {
+                for unit in scalar.utf16 { result += "\\u\(String(0x1_0000 + Int(unit), radix: 16).dropFirst())" }
+            }
+        }
+        return result
+    }
+
     /// The character as an escape in a Swift string: `\n`, `\u{1B}`.
     package static func swiftEscape(_ scalar: Unicode.Scalar) -> String {
         lineEscapes[scalar] ?? "\\u{\(String(scalar.value, radix: 16, uppercase: true))}"
     }
 
     private static let printableASCII: Range<UInt8> = 0x20..<0x7F
+    private static let entities: [Unicode.Scalar: String] = ["&": "&amp;", "<": "&lt;", ">": "&gt;", "\"": "&quot;"]
     private static let lineEscapes: [Unicode.Scalar: String] = ["\n": "\\n", "\r": "\\r", "\t": "\\t"]
 
     private static func disturbsLine(_ scalar: Unicode.Scalar) -> Bool {

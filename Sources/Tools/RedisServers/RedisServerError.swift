@@ -1,4 +1,5 @@
 import Foundation
+import RedlockCore
 
 /// An error in starting or controlling a test server or another child process.
 package enum RedisServerError: Error, Sendable, CustomStringConvertible {
@@ -13,7 +14,7 @@ package enum RedisServerError: Error, Sendable, CustomStringConvertible {
     /// One line with the problem and, where it is known, the remedy. The log or output follows below.
     package var description: String {
         switch self {
-        case .missingProgram(let name): "\(name) was not found: run ./cluster.sh setup"
+        case .missingProgram(let name): "\(Quoting.oneLine(name)) was not found: run ./cluster.sh setup"
         case .portTaken(let port): "port \(port) on 127.0.0.1 is taken"
         case .notReady(let port, let reason, let log): "redis-server on port \(port) \(reason); its log ends with:\n\(log)"
         case .stopped: "this redis-server was stopped for good"

@@ -1,3 +1,5 @@
+import RedlockCore
+
 extension RedisServer {
     /// The settings of a test server. By default, the server persists nothing and needs no authentication.
     package struct Options: Sendable {
@@ -79,13 +81,5 @@ extension RedisServer.Options {
         return (lines + extra).map { $0 + "\n" }.joined()
     }
 
-    /// Quotes a value for redis.conf, with `\xNN` escapes, so that any password and path works.
-    private func quoted(_ value: String) -> String {
-        let bytes = value.utf8.map { byte in
-            let isPrintable = (0x20...0x7e).contains(byte)
-            if isPrintable, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\") { return String(UnicodeScalar(byte)) }
-            return (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16)
-        }
-        return "\"\(bytes.joined())\""
-    }
+    private func quoted(_ value: String) -> String { Quoting.redisWord(value.utf8) }
 }

@@ -46,6 +46,9 @@ struct RedlockChaos: AsyncParsableCommand {
 }
 
 extension ProgressLine {
+    /// Prints an error of the harness itself.
+    func fail(_ text: String) { say("redlock-chaos: \(Escaping.paragraph(text))") }
+
     /// Runs the work of a command on real servers. If the work throws, prints the error as a harness failure and throws exit code 2.
     func orHarnessFailure<Value>(_ work: () async throws -> Value) async throws(ExitCode) -> Value {
         defer { end() }
@@ -54,7 +57,7 @@ extension ProgressLine {
             return try await work()
         } catch {
             end()
-            say("redlock-chaos: \(error)")
+            fail("\(error)")
             throw ExitCode(RunResult.Word.harnessFailure.exitCode)
         }
     }

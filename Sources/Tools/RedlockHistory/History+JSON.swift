@@ -53,7 +53,7 @@ private func put(_ name: String, _ key: String, _ text: String) -> String {
     let encoder = JSONEncoder()
     encoder.outputFormatting = .withoutEscapingSlashes
     // Every text can be encoded.
-    return "\"\(name)\",\"\(key)\":" + String(decoding: (try? encoder.encode(text)) ?? Data(), as: UTF8.self)
+    return "\"\(name)\",\"\(key)\":" + Quoting.json(String(decoding: (try? encoder.encode(text)) ?? Data(), as: UTF8.self))
 }
 
 extension JobEvent {

@@ -122,7 +122,7 @@ package struct TimelineSVG {
         let (x, width) = (x(start), max(x(end) - x(start), 0.8))
         let rectangle =
             "<rect x=\"\(Self.rounded(x))\" y=\"\(top)\" width=\"\(Self.rounded(width))\" height=\"18\" fill=\"\(colour)\" \(style)>"
-            + "<title>\(Self.escaped(title)), \(time(start)) to \(time(end)) ms</title></rect>"
+            + "<title>\(Quoting.markup(title)), \(time(start)) to \(time(end)) ms</title></rect>"
         // About 7 points a letter.
         guard !caption.isEmpty, width > Double(caption.count * 7 + 6) else { return rectangle }
         return rectangle + Self.text(caption, x + 4, top + 13)
@@ -147,14 +147,10 @@ package struct TimelineSVG {
     }
 
     private static func text(_ text: String, _ x: Double, _ y: Int, _ fill: String = "#222", _ style: String = "") -> String {
-        "<text x=\"\(rounded(x))\" y=\"\(y)\" fill=\"\(fill)\" \(style)>\(escaped(text))</text>"
+        "<text x=\"\(rounded(x))\" y=\"\(y)\" fill=\"\(fill)\" \(style)>\(Quoting.markup(text))</text>"
     }
 
     private static func rounded(_ value: Double) -> Double { (value * 10).rounded() / 10 }
-
-    private static func escaped(_ text: String) -> String {
-        text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;").replacing("\"", with: "&quot;")
-    }
 }
 
 /// A key that a node had for some time.

@@ -1,3 +1,4 @@
+import RedlockCore
 import TestSupport
 import Testing
 
@@ -46,6 +47,6 @@ import Testing
     }
 
     @Test func `markup cannot end an attribute or an element`() {
-        #expect(Escaping.markup("a<b> & \"c\"") == "a&lt;b&gt; &amp; &quot;c&quot;")
+        #expect(Quoting.markup("a<b> & \"c\"") == "a&lt;b&gt; &amp; &quot;c&quot;")
     }
 }

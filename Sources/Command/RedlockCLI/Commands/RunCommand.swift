@@ -186,7 +186,7 @@ struct RunCommand: ParsableCommand, Sendable {
     /// A line for a shell that runs a command under a lock.
     private static func example(locking name: String) -> String {
         let endOfOptions = name.unicodeScalars.first == "-" ? "-- " : ""
-        return "redlock run \(endOfOptions)\(Escaping.shellWord(name)) -- make deploy"
+        return "redlock run \(endOfOptions)\(Quoting.shellWord(name)) -- make deploy"
     }
 
     /// Validates the options as far as that is possible without a node, and computes the timing of the run.

@@ -63,12 +63,9 @@ enum JobFile {
             Contents.Entry(
                 job: job.name, record: job.record?.text, cooldown: job.cooldown.map { String(decoding: $0.value, as: UTF8.self) })
         }
-        var ascii: [UInt8] = []
-        for unit in Contents(format: format, version: version, jobs: entries).json(isPretty: true).utf16 {
-            if unit < 0x80 { ascii.append(UInt8(unit)) } else { ascii += String(format: "\\u%04x", Int(unit)).utf8 }
-        }
-        guard ascii.count < byteLimit else { throw .tooLarge }
-        return String(decoding: ascii, as: UTF8.self) + "\n"
+        let text = Contents(format: format, version: version, jobs: entries).json(isPretty: true, isASCII: true)
+        guard text.utf8.count < byteLimit else { throw .tooLarge }
+        return text + "\n"
     }
 
     /// Parses a whole file, or throws at its first fault.

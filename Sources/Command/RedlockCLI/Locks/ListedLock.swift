@@ -1,4 +1,5 @@
 import CommandOutput
+import RedlockCore
 
 /// A lock that an operator may mean by a name that was copied from our output with its quotes, escapes or ellipsis.
 struct ListedLock {
@@ -11,10 +12,10 @@ struct ListedLock {
 
     /// The locks that are shown as `text`, although that is not their name. An ordinary name causes no scan.
     static func all(shownAs text: String, on nodes: NodeConnections) async -> [ListedLock] {
-        if text.hasPrefix("'") || text.hasPrefix("$") {
+        if text.unicodeScalars.first == "'" || text.unicodeScalars.first == "$" {
             // dash does not know `$'…'`, and removes only its quotes.
-            let words = [text, "$'\(text.dropFirst())'"]
-            return await all(matching: "*", on: nodes).filter { words.contains(Escaping.argument($0.name)) }
+            let words = [text, "$'\(String(text.unicodeScalars.dropFirst()))'"]
+            return await all(matching: "*", on: nodes).filter { words.contains(where: Escaping.argument($0.name).hasSameBytes) }
         }
         if let digits = text.wholeMatch(of: /0x((?:[0-9a-f]{2})+)/)?.1 {
             let anyBytes = String(repeating: "?", count: digits.count / 2)

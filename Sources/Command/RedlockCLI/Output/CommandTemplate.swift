@@ -1,4 +1,5 @@
 import CommandOutput
+import RedlockCore
 
 /// Writes the `redlock` commands that remedies offer for copying into a shell.
 ///
@@ -46,7 +47,7 @@ struct CommandTemplate: Sendable {
     /// A text that cannot be printed verbatim between backticks is left to the operator, as a placeholder.
     private static func word(_ text: String, placeholder: String) -> String {
         let isPrintable = Escaping.visible(text) == text && !text.unicodeScalars.contains("`")
-        return isPrintable ? Escaping.shellWord(text) : placeholder
+        return isPrintable ? Quoting.shellWord(text) : placeholder
     }
 
     private static func looksLikeOption(_ text: String) -> Bool { text.unicodeScalars.first == "-" }

@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedlockCore
 
 /// Writes results to standard output. A failed write ends the subcommand with ``ExitStatus/output``.
 enum StandardOutput {
@@ -23,7 +24,7 @@ enum StandardOutput {
 /// Prints the messages of `redlock` itself, with a prefix that distinguishes them from a child command's output.
 enum StandardError {
     /// Prints one line. Write errors are ignored, so the program continues if standard error is closed.
-    static func log(_ message: String) { try? Terminal.error.write("redlock: \(message)\n") }
+    static func log(_ message: String) { try? Terminal.error.write("redlock: \(Quoting.oneLine(message))\n") }
 }
 
 /// Opens /dev/null on each closed standard descriptor. Otherwise the first socket could become standard output, and a

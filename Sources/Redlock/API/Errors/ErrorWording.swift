@@ -1,4 +1,4 @@
-import RedlockNode
+import RedlockCore
 
 /// The message of a `RedlockError` before the lock's name is filled in: `"the lease on \(.lockName) is over"`.
 ///
@@ -19,7 +19,7 @@ struct ErrorWording: Sendable {
 
     /// The message about the lock on `resource`, or about all locks if that is nil.
     func text(about resource: String?) -> String {
-        let statement = pieces.joined(separator: resource.map { "\"\(NodeFault.safe($0))\"" } ?? "anything")
+        let statement = pieces.joined(separator: resource.map(Quoting.inMessage) ?? "anything")
         return remedy.map { "\(statement); \($0)" } ?? statement
     }
 

@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedlockCore
 
 /// An SVG chart of how long clients wait for a contended lock, with one row of dots for each lock implementation.
 ///
@@ -80,7 +81,7 @@ struct Plot: Sendable {
     }
 
     private func text(_ text: String, _ x: Double, _ y: Double, _ style: String = "", anchor: String = "start") -> String {
-        "<text class=\"\(style)\" text-anchor=\"\(anchor)\" x=\"\(x)\" y=\"\(y)\">\(Escaping.markup(text))</text>"
+        "<text class=\"\(style)\" text-anchor=\"\(anchor)\" x=\"\(x)\" y=\"\(y)\">\(Quoting.markup(text))</text>"
     }
 
     private static func durationLabel(_ seconds: Double) -> String {

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import RedisServers
+import RedlockCore
 import RedlockNode
 
 struct HeirsCommand: AsyncParsableCommand {
@@ -48,7 +49,7 @@ struct HeirsCommand: AsyncParsableCommand {
         let progress = ProgressLine()
         let result = try await progress.orHarnessFailure { await search(showing: progress) }
         print(json ? result.json(snakeCase: true) : (result.lines + repetition(of: result)).joined(separator: "\n"))
-        if let failure = result.failure { progress.say("redlock-chaos: \(failure)") }
+        if let failure = result.failure { progress.fail("\(failure)") }
         try Interruption.end(with: ExitCode(result.word.exitCode), isCutShort: result.wasInterrupted)
     }
 
@@ -72,7 +73,7 @@ struct HeirsCommand: AsyncParsableCommand {
     private func repetition(of result: HeirSearchResult) -> [String] {
         guard let seed = result.falseHeir?.seed else { return [] }
         return [
-            "repeat: redlock-chaos heirs --from \(seed) --seeds 1 --server \(Escaping.shellWord(server.program))\(isBroken ? " --break" : "")"
+            "repeat: redlock-chaos heirs --from \(seed) --seeds 1 --server \(Quoting.shellWord(server.program))\(isBroken ? " --break" : "")"
         ]
     }
 }

@@ -85,7 +85,7 @@ struct Once: AsyncParsableCommand {
             fflush(nil)
         }
         progress.end()
-        if let failure { progress.say("redlock-chaos: \(failure)") }
+        if let failure { progress.fail("\(failure)") }
         if !json, !results.isEmpty { print(OnceResult.text(results)) }
         let isComplete = results.count == cases.count && results.allSatisfy { $0.rounds == rounds }
         let isCutShort = !isComplete && Interruption.hasCome

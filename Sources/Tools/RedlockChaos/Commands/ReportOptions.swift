@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import RedlockCore
 
 /// The command-line options that say how `run`, `suite`, `failover` and `test` report their results.
 struct ReportOptions: ParsableArguments {
@@ -41,7 +42,7 @@ struct ReportOptions: ParsableArguments {
         if exitCode == 0, report == nil, !keep {
             try? FileManager.default.removeItem(atPath: folder)
         } else if !json, let reports {
-            print(reports)
+            print(Quoting.oneLine(reports))
         }
         try Interruption.end(with: ExitCode(exitCode), isCutShort: isCutShort)
     }

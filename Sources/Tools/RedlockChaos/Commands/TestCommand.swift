@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import RedisServers
+import RedlockCore
 
 struct TestCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
@@ -120,7 +121,7 @@ struct TestCommand: AsyncParsableCommand {
         }
         if (try? Program(check)) == nil, (try? Program("./\(check)")) != nil {
             // Two shells read it: the user's, and the one that runs the check.
-            throw ValidationError("--check is not in PATH; write \(Escaping.shellWord(Escaping.shellWord("./\(check)")))")
+            throw ValidationError("--check is not in PATH; write \(Quoting.shellWord(Quoting.shellWord("./\(check)")))")
         }
         if kind != nil, nodes != nil { throw ValidationError("--kind decides the nodes; leave out --nodes") }
         if kind != nil, let maxTtl, maxTtl < FailoverPlan.smallestMaxTTL {
@@ -171,7 +172,7 @@ struct TestCommand: AsyncParsableCommand {
         if nemesis == "none" { return [] }
         let names = nemesis.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         if let name = names.first(where: { !known.contains($0) }) {
-            throw ValidationError("there is no fault \"\(name)\"; write all, none, or some of \(known.joined(separator: ", "))")
+            throw ValidationError("there is no fault \(Quoting.inMessage(name)); write all, none, or some of \(known.joined(separator: ", "))")
         }
         return names
     }

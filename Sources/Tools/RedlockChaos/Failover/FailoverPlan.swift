@@ -45,7 +45,7 @@ struct FailoverPlan: Sendable {
         if kind == .address { arguments += " --delay \(delay.argument)" }
         if usesTLS { arguments += " --tls" }
         if isStrict { arguments += " --strict" }
-        if server != RedisServer.Options.defaultProgram { arguments += " --server \(Escaping.shellWord(server))" }
+        if server != RedisServer.Options.defaultProgram { arguments += " --server \(Quoting.shellWord(server))" }
         return arguments
     }
 

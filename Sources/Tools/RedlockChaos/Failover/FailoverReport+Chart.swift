@@ -22,9 +22,9 @@ extension FailoverReport {
             let colour = bar.seconds < requiredPause ? "#2f81b7" : "#d9822b"
             let label = "\(bar.seconds) s" + (bar.fault.succession.map { ", \($0)" } ?? "")
             shapes += [
-                "<text x='\(left - 8)' y='\(y + 14)' text-anchor='end'>\(Escaping.markup(bar.fault.kind))</text>",
+                "<text x='\(left - 8)' y='\(y + 14)' text-anchor='end'>\(Quoting.markup(bar.fault.kind))</text>",
                 "<rect x='\(left)' y='\(y + 2)' width='\(width)' height='16' fill='\(colour)'/>",
-                "<text x='\(left + width + 6)' y='\(y + 14)'>\(Escaping.markup(label))</text>",
+                "<text x='\(left + width + 6)' y='\(y + 14)'>\(Quoting.markup(label))</text>",
             ]
         }
         let header = "<svg xmlns='http://www.w3.org/2000/svg' width='840' height='\(bottom + 8)' font-family='sans-serif' font-size='13'>"

@@ -1,6 +1,7 @@
 import CommandOutput
 import Foundation
 import RedisServers
+import RedlockCore
 
 /// Everything that decides a run, but for the machine.
 struct RunPlan: Sendable {
@@ -68,7 +69,7 @@ struct RunPlan: Sendable {
             if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
             return try await ChaosRun.run(self, screen: screen)
         }
-        if result.word != .valid, FileManager.default.fileExists(atPath: folder) { screen.say("the reports stay in \(folder)") }
+        if result.word != .valid, FileManager.default.fileExists(atPath: folder) { screen.say("the reports stay in \(Quoting.oneLine(folder))") }
         return result
     }
 }

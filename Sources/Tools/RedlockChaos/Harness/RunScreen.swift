@@ -27,7 +27,7 @@ final class RunScreen: Sendable {
 
     func say(_ text: String, evenIfQuiet: Bool = false) {
         record(text)
-        if !isQuiet || evenIfQuiet { line.say("\(elapsed)  \(text)") }
+        if !isQuiet || evenIfQuiet { line.say("\(elapsed)  \(Escaping.paragraph(text))") }
     }
 
     func show(_ log: RunLog, violations: [RunResult.Violation]) {
@@ -42,8 +42,7 @@ final class RunScreen: Sendable {
         line.show("\(elapsed)  \(phase.withLock(\.self))  \(counts)  faults: \(active.isEmpty ? "none" : active.joined(separator: " "))")
     }
 
-    /// Prints an error of the harness itself.
-    func fail(_ text: String) { line.say("redlock-chaos: \(text)") }
+    func fail(_ text: String) { line.fail(text) }
 
     func finish() { line.end() }
 }

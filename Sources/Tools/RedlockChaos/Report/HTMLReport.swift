@@ -17,7 +17,7 @@ extension RunResult {
             pre { background: #f6f7f9; padding: 10px; } pre, div { overflow-x: auto; }
             </style>
             <h1>redlock-chaos: \(word.rawValue)</h1>
-            <pre>\(Escaping.markup(summary))</pre>
+            <pre>\(Quoting.markup(summary))</pre>
             \(closeUp ?? "")
             \(pauses ?? "")
             <h2>Timeline</h2>

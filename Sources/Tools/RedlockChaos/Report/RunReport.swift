@@ -33,7 +33,7 @@ extension RunReport {
         }
         if report.run.word != .valid, let remark = Interruption.remark { report.run.reason += " (\(remark))" }
         guard let error = report.save(in: folder) else { return report }
-        let problem = "the report cannot be written to \(plan.folder): \(ReportFolder.cause(of: error))"
+        let problem = "the report cannot be written to \(Quoting.oneLine(plan.folder)): \(ReportFolder.cause(of: error))"
         screen.fail(problem)
         report.run.noteUnsaved(problem)
         // The files that could be written must not contradict the new verdict.

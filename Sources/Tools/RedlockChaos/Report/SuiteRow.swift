@@ -1,4 +1,5 @@
 import CommandOutput
+import RedlockCore
 import RedlockHistory
 
 /// The result of one run of `redlock-chaos suite`. The properties are the keys of the JSON output.
@@ -61,8 +62,8 @@ struct SuiteRow: Encodable, Sendable {
         let isReasonListed = verdict == .broken && !brokenPromises.isEmpty
         if verdict != .valid, !isReasonListed { lines.append(reason) }
         lines += brokenPromises
-        if let report, let command { lines += ["report: \(report)/report.html", "again: \(command)"] }
-        return lines.joined(separator: "\n    ")
+        if let report, let command { lines += ["report: \(Quoting.oneLine(report))/report.html", "again: \(command)"] }
+        return lines.map(Escaping.paragraph).joined(separator: "\n    ")
     }
 
     /// The exit code of a suite. A violation takes precedence over a harness failure, and that over an unknown result.

@@ -23,7 +23,7 @@ extension RunResult {
         if !unchecked.isEmpty { lines += ["not checked:"] + unchecked }
         lines += file.failover?.lines(faults) ?? latencyTable
         if let after = firstViolationAfter { lines.append("first seen after \(after.count / 1_000_000_000) s") }
-        return (lines + ["clients: \(plan.settings)", "again: \(plan.command)"]).joined(separator: "\n")
+        return (lines + ["clients: \(plan.settings)", "again: \(plan.command)"]).map(Escaping.paragraph).joined(separator: "\n")
     }
 
     /// A line for each violation that nothing excuses.

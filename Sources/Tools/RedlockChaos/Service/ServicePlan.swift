@@ -1,5 +1,6 @@
 import CommandOutput
 import RedisServers
+import RedlockCore
 
 /// The part of a `RunPlan` that describes a run of `redlock-chaos test`, whose clients are *copies* of a user's command.
 struct ServicePlan: Sendable {
@@ -61,7 +62,7 @@ struct ServicePlan: Sendable {
         if server != RedisServer.Options.defaultProgram { words += ["--server", server] }
         if let storage { words += ["--storage", storage.masked] }
         words += ["--seed", "\(plan.seed)", "--check", maskingPasswords(in: check), "--"] + command.map(maskingPasswords)
-        return words.map(Escaping.shellWord).joined(separator: " ")
+        return words.map(Quoting.shellWord).joined(separator: " ")
     }
 }
 

@@ -110,13 +110,13 @@ struct ServiceResult: Sendable {
 
     var summary: String {
         var lines = seen.excerpts.tail.isEmpty ? [] : [""] + excerpt + [""]
-        lines.append("\(run.word.rawValue): \(run.reason)")
-        lines += run.violations.dropFirst().map { "  \($0.evidence.sentence)" }
+        lines.append("\(run.word.rawValue): \(Escaping.paragraph(run.reason))")
+        lines += run.violations.dropFirst().map { "  \(Escaping.paragraph($0.evidence.sentence))" }
         let frozenHolders = run.faults.count { [FaultKind.holderPauseName, LateWrites.name].contains($0.kind) && !$0.clients.isEmpty }
         lines.append("locks taken: \(seen.grants), faults: \(run.faults.count), holders frozen: \(frozenHolders)")
         lines += seen.trials.table
         lines.append("again: \(run.plan.command)")
-        if let dataFile = seen.dataFile { lines.append("the storage's data: \(dataFile)") }
+        if let dataFile = seen.dataFile { lines.append("the storage's data: \(Quoting.oneLine(dataFile))") }
         return lines.joined(separator: "\n")
     }
 

@@ -23,7 +23,7 @@ struct ServiceRun: Sendable {
         await ServiceResult.conclude(plan, screen: screen) {
             try OpenFiles.require()
             let servers = service.failover.map { "the servers (\($0.kind.rawValue))" } ?? "the nodes"
-            screen.say("starting \(servers) and \(plan.clients) × \(service.command[0]), seed \(plan.seed)")
+            screen.say("starting \(servers) and \(plan.clients) × \(Quoting.oneLine(service.command[0])), seed \(plan.seed)")
             let log = RunLog()
             let stage = try await ServiceStage(plan, service, log: log)
             screen.copy(to: stage.transcript)

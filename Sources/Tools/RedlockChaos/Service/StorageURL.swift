@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedlockCore
 
 /// The URL of a service's storage, of any scheme. Only its address and its passwords are understood, and the rest stays as written.
 struct StorageURL: Sendable {
@@ -70,5 +71,5 @@ struct StorageURL: Sendable {
     /// This URL with the address of a link.
     func through(port: Int) -> String { "\(beforeAddress)127.0.0.1:\(port)\(afterAddress)" }
 
-    func maskingPasswords(in text: String) -> String { passwords.reduce(text) { $0.replacing($1, with: Self.mask) } }
+    func maskingPasswords(in text: String) -> String { passwords.reduce(text) { $0.replacingBytes(of: $1, with: Self.mask) } }
 }

@@ -37,7 +37,7 @@ final class Transcript: Sendable {
     private func write(_ text: String, from source: String) {
         state.withLock { state in
             let time = String(format: "%8.3f s", (BootClock.now() - startedAt).fractionalSeconds)
-            let line = "\(time)  \(source.padded(to: 7))  \(text)"
+            let line = "\(time)  \(source.padded(to: 7))  \(Escaping.paragraph(text))"
             state.excerpts.add(line)
             do { try file.write(contentsOf: Data("\(line)\n".utf8)) } catch {
                 state.failure = "\(Self.fileName) cannot be written: \(ReportFolder.cause(of: error))"
