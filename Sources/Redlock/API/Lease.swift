@@ -257,6 +257,6 @@ extension Lease {
 extension Lease: CustomStringConvertible {
     /// The locked resources and the remaining validity, such as `Lease(orders/42, 2500 ms left)`.
     public var description: String {
-        "Lease(\(resources.joined(separator: ", ")), \(remainingValidity.milliseconds) ms left)"
+        "Lease(\(Quoting.oneLine(resources.joined(separator: ", "))), \(remainingValidity.milliseconds) ms left)"
     }
 }

@@ -97,7 +97,7 @@ extension Redlock {
                 guard !runtime.isClosed else { throw RedlockError(.shutDown, about: name) }
                 guard !Task.isCancelled, !runtime.mustStopWaiting else { throw RedlockError(.cancelled, about: name) }
                 let doubt = isChanged ? "may or may not have been changed" : "was not changed"
-                let message = "the job \"\(NodeFault.safe(name))\" \(doubt): \(error.reason)"
+                let message = "the job \(Quoting.inMessage(name)) \(doubt): \(error.reason)"
                 guard runtime.now < giveUpAt else { throw RedlockError(.unreachable, message, resource: name) }
             }
             await runtime.sleep(until: runtime.now + Self.jobChangeRetry)

@@ -156,11 +156,11 @@ struct JobStore: Sendable {
 
     private func noQuorum(_ refusal: NodeFault?) -> NoQuorum {
         if let outage = runtime.outage { return NoQuorum(reason: "\(outage)") }
-        let name = NodeFault.safe(String(decoding: key, as: UTF8.self))
+        let name = Quoting.inMessage(String(decoding: key, as: UTF8.self))
         if values.values.contains(where: Self.isLock) {
-            return NoQuorum(reason: "a lock has the key of the job's record, \"\(name)\"; give that lock another name")
+            return NoQuorum(reason: "a lock has the key of the job's record, \(name); give that lock another name")
         }
         guard let refusal else { return NoQuorum(reason: "too few nodes answered in time; `redlock status` shows why") }
-        return NoQuorum(reason: "for the key \"\(name)\", a node \(refusal.detail)")
+        return NoQuorum(reason: "for the key \(name), a node \(refusal.detail)")
     }
 }

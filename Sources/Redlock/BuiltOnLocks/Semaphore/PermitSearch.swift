@@ -187,7 +187,7 @@ struct PermitSearch {
     /// The subject of error messages, such as `all 3 permits of "reports"`.
     private var allPermitsPhrase: String {
         let permits = semaphore.permits == 1 ? "the only permit" : "all \(semaphore.permits) permits"
-        return "\(permits) of \"\(NodeFault.safe(semaphore.name))\""
+        return "\(permits) of \(Quoting.inMessage(semaphore.name))"
     }
 
     /// Whether every permit is held by a `withPermit` call that encloses this call, and the `HeldScope` of each
