@@ -159,10 +159,10 @@ struct NodeFactCollector: Sendable {
 
     /// Reads the jobs that the scans of the nodes have found. Returns none unless a quorum answers.
     func jobs(in facts: [NodeFacts]) async -> [JobRow] {
-        let names = Set(facts.flatMap { $0.leftovers?.jobs.names ?? [] })
+        let names = facts.flatMap { $0.leftovers?.jobs.names ?? [] }.distinctNames
         guard !names.isEmpty else { return [] }
         var survey = JobSurvey(NodeConnections(deployment))
-        let jobs = await survey.read(names.sorted())
+        let jobs = await survey.read(names)
         // A cooldown may have ended since the scan.
         return survey.isComplete ? jobs.filter(\.exists).map { JobRow($0, template: deployment.commandTemplate) } : []
     }
