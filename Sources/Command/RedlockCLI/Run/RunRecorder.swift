@@ -16,7 +16,7 @@ struct RunRecorder: Sendable {
         guard let period = request.period, command.permits == nil else { return }
         let time = Duration.seconds(Date().timeIntervalSince1970)
         let schedule = period.schedule(at: time)
-        for name in Set(command.resources).sorted() {
+        for name in command.resources.distinctNames {
             // The lock is held, so its name is valid.
             guard var run = try? CronRun(of: name, on: schedule, machineTimeMs: time.milliseconds, in: redlock) else { continue }
             let resume = request.deployment.commandTemplate.command("jobs", name, "--resume")

@@ -43,9 +43,8 @@ struct RunRequest: Sendable {
     private var fencing: Bool { command.takesToken(deployment) }
     /// Whether this process was started by an outer `redlock run` that holds one of the same locks.
     var isNested: Bool {
-        let outer =
-            ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.split(separator: "\n").map(String.init) ?? []
-        return !Set(outer).isDisjoint(with: command.resources)
+        let outer = ProcessInfo.processInfo.environment["REDLOCK_RESOURCE"]?.utf8.split(separator: UInt8(ascii: "\n")) ?? []
+        return !Set(outer.map { Array($0) }).isDisjoint(with: command.resources.map { Array($0.utf8) })
     }
     /// Whether a long wait prints who holds the lock. Background runs normally do not, because a thousand of them would
     /// query the nodes for a message that nobody reads.
@@ -152,7 +151,7 @@ struct RunRequest: Sendable {
             "REDLOCK_RESOURCE": command.resources.joined(separator: "\n"),
             "REDLOCK_FENCING_TOKEN": fencing ? "\(lease.fencingToken)" : nil,
             // A permit is a lock whose name ends with its number.
-            "REDLOCK_SLOT": command.permits.flatMap { _ in lease.resource.split(separator: "#").last.map(String.init) },
+            "REDLOCK_SLOT": command.permits.flatMap { _ in lease.resource.unicodeScalars.split(separator: "#").last.map { String($0) } },
         ]
         return own.merging(settingVariables) { own, _ in own }
     }

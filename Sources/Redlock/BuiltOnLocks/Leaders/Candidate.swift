@@ -48,7 +48,7 @@ struct Candidate {
                     return
                 }
                 // Candidacy goes on after a lost term or a failed election. Other errors are for the caller.
-                guard let lockError = error as? RedlockError, lockError.resource == resource,
+                guard let lockError = error as? RedlockError, resource.hasSameBytes(as: lockError.resource),
                     lockError.code == .lost || (!isElected && lockError.isRetryable)
                 else {
                     if isElected { logDeparture(after: error, from: request) }

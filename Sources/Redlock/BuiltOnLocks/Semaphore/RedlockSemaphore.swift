@@ -112,7 +112,7 @@ public final class RedlockSemaphore: Sendable {
         do {
             let scope = try await bodies.enter(permit.lease, options)
             return try await bodies.run(in: scope) { _ in try await body(permit) }
-        } catch let error as RedlockError where error.resource == permit.lease.resource {
+        } catch let error as RedlockError where permit.lease.resource.hasSameBytes(as: error.resource) {
             throw error.naming(name)
         }
     }
