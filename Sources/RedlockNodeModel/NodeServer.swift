@@ -248,13 +248,13 @@ package struct NodeServer {
 
     private static func key(_ name: String) -> NodeKey {
         let prefix = "\(LockKey.fencePrefix)"
-        return name.hasPrefix(prefix) ? .fence(LockKey(String(name.dropFirst(prefix.count)))) : .lock(LockKey(name))
+        return name.utf8.starts(with: prefix.utf8) ? .fence(LockKey(String(name.unicodeScalars.dropFirst(prefix.count)))) : .lock(LockKey(name))
     }
 
     private mutating func exists(_ name: String, at now: Instant) -> Bool {
         let prefix = "\(LockKey.waitQueuePrefix)"
-        guard name.hasPrefix(prefix) else { return node.entry(Self.key(name), at: now) != nil }
-        let key = LockKey(String(name.dropFirst(prefix.count)))
+        guard name.utf8.starts(with: prefix.utf8) else { return node.entry(Self.key(name), at: now) != nil }
+        let key = LockKey(String(name.unicodeScalars.dropFirst(prefix.count)))
         node.dropExpiredQueue(key, at: now)
         return !node.waitQueue(of: key).isEmpty
     }

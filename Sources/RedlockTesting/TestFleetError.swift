@@ -23,7 +23,7 @@ struct TestFleetError: LocalizedError, CustomStringConvertible {
         after limit: Duration, clock: Duration, skipsIdleTime: Bool, nodes: [InProcessNode], hasFrozenClient: Bool
     ) -> TestFleetError {
         let frozenClient = "A client is paused, so none of its calls can return: end that with resume(_:) or kill(_:). "
-        let locks = Set(nodes.flatMap(\.waitedFor).map(\.name)).sorted().map { "\"\(Quoting.oneLine($0))\"" }
+        let locks = nodes.flatMap(\.waitedFor).map(\.name).distinctNames.map { "\"\(Quoting.oneLine($0))\"" }
         let faultyNodes = nodes.filter { !$0.isUp || $0.isFrozen }.map(\.url)
         let remedy = skipsIdleTime ? "Allow more with waiting:" : "Pass skipsIdleTime: true, let time pass with advance(by:)"
         return TestFleetError(

@@ -59,7 +59,7 @@ public final class FencingGuard: Sendable {
         }
     }
 
-    private let fences = Mutex<[String: Fence]>([:])
+    private let fences = Mutex<[LockKey: Fence]>([:])
 
     /// Creates a guard that has not seen any fencing token.
     public init() {}
@@ -80,9 +80,10 @@ public final class FencingGuard: Sendable {
     public func write<Result: Sendable>(
         _ resource: String, fencingToken token: UInt64, _ effect: () throws -> Result
     ) throws -> Result {
-        try fences.withLock { fences in
-            try fences[resource, default: Fence()].accept(resource, token)
-            guard fences[resource]?.hasAsyncWrite != true else {
+        let key = LockKey(resource)
+        return try fences.withLock { fences in
+            try fences[key, default: Fence()].accept(resource, token)
+            guard fences[key]?.hasAsyncWrite != true else {
                 throw RedlockError(
                     .contended, about: resource,
                     "an async write to \(.lockName) is under way; make this one async, too, so that it can wait")
@@ -119,24 +120,26 @@ public final class FencingGuard: Sendable {
     ///
     /// - Returns: nil if the write may begin. If another write is running, a stream that finishes when that write ends.
     private func beginAsyncWrite(_ resource: String, _ token: UInt64) throws -> AsyncStream<Void>? {
-        try fences.withLock { fences in
-            try fences[resource, default: Fence()].accept(resource, token)
-            guard fences[resource]?.hasAsyncWrite == true else {
-                fences[resource]?.hasAsyncWrite = true
+        let key = LockKey(resource)
+        return try fences.withLock { fences in
+            try fences[key, default: Fence()].accept(resource, token)
+            guard fences[key]?.hasAsyncWrite == true else {
+                fences[key]?.hasAsyncWrite = true
                 return nil
             }
             let (otherWriteEnds, waiter) = AsyncStream.makeStream(of: Void.self)
-            fences[resource]?.waiters.append(waiter)
+            fences[key]?.waiters.append(waiter)
             return otherWriteEnds
         }
     }
 
     /// Marks the async write as ended, and wakes all waiting writes, which then compete to begin.
     private func endAsyncWrite(_ resource: String) {
+        let key = LockKey(resource)
         let waiters = fences.withLock { fences in
-            fences[resource]?.hasAsyncWrite = false
-            defer { fences[resource]?.waiters = [] }
-            return fences[resource]?.waiters ?? []
+            fences[key]?.hasAsyncWrite = false
+            defer { fences[key]?.waiters = [] }
+            return fences[key]?.waiters ?? []
         }
         for waiter in waiters { waiter.finish() }
     }
@@ -147,12 +150,13 @@ public final class FencingGuard: Sendable {
     /// Once the token is discarded, the guard accepts a stale write from an earlier holder that was stalled. After the
     /// last write, wait longer than any process can stall before you call this method.
     public func forget(_ resource: String) {
+        let key = LockKey(resource)
         fences.withLock { fences in
-            if fences[resource]?.hasAsyncWrite == true {
+            if fences[key]?.hasAsyncWrite == true {
                 // The entry stays, because the running write and its waiters need it.
-                fences[resource]?.largest = 0
+                fences[key]?.largest = 0
             } else {
-                fences[resource] = nil
+                fences[key] = nil
             }
         }
     }

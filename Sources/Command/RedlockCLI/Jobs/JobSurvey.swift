@@ -7,11 +7,12 @@ import Synchronization
 struct FoundJobs: Sendable {
     /// Names are compared as bytes, because strings that Swift finds equal can be different keys.
     private var nameBytes = Set<[UInt8]>()
-    /// What each longer prefix that has records adds to the prefix. Its cooldowns look like jobs whose names begin with that.
-    private(set) var prefixEndings = Set<String>()
+    private var endingBytes = Set<[UInt8]>()
 
+    /// What each longer prefix that has records adds to the prefix. Its cooldowns look like jobs whose names begin with that.
+    var prefixEndings: [String] { endingBytes.map { String(decoding: $0, as: UTF8.self) }.distinctNames }
     var count: Int { nameBytes.count }
-    var names: [String] { nameBytes.compactMap { String(validating: $0, as: UTF8.self) }.sorted() }
+    var names: [String] { nameBytes.compactMap { String(validating: $0, as: UTF8.self) }.distinctNames }
 
     mutating func add(_ keys: [[UInt8]], usedAs uses: [KeyUse], under prefix: String) {
         for (key, use) in zip(keys, uses) {
@@ -21,7 +22,7 @@ struct FoundJobs: Sendable {
             if mark.lowerBound == name.startIndex {
                 nameBytes.insert(Array(name[mark.upperBound...]))
             } else {
-                prefixEndings.insert(String(decoding: name[..<mark.lowerBound], as: UTF8.self))
+                endingBytes.insert(Array(name[..<mark.lowerBound]))
             }
         }
     }

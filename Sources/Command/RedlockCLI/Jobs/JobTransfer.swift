@@ -33,7 +33,7 @@ struct JobTransfer {
         let merges = await merge(found.names.map { StoredJob(name: $0) }).filter { !$0.job.isEmpty }
         progress.end()
         guard survey.isComplete else { throw tooFewNodes("nothing was exported") }
-        let scope = ExportScope(jobs: merges.map(\.job), prefix: writtenPrefix, prefixEndings: found.prefixEndings.sorted())
+        let scope = ExportScope(jobs: merges.map(\.job), prefix: writtenPrefix, prefixEndings: found.prefixEndings)
         if let refusal = scope.refusal(isToFile: path != JobFile.standardStream) { throw CommandFailure(ExitStatus.notObtained, refusal) }
         let text: String
         do throws(JobFile.Fault) { text = try JobFile.text(of: merges.map(\.job)) } catch {
@@ -50,7 +50,9 @@ struct JobTransfer {
     }
 
     /// The prefix as an operator writes it, without a voter's tag.
-    private var writtenPrefix: String { String(deployment.prefix.trimmingPrefix(deployment.endpoints.first?.voter?.firstTag ?? "")) }
+    private var writtenPrefix: String {
+        String(decoding: deployment.prefix.utf8.dropFirst(deployment.endpoints.first?.voter?.firstTag.utf8.count ?? 0), as: UTF8.self)
+    }
 
     // MARK: Import
 

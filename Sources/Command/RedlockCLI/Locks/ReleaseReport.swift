@@ -85,7 +85,7 @@ struct ReleaseReport: Report {
         if readers.count > 0 {
             clients = readers.sentence(isRefused ? "shared by" : "taken from the readers", atMost: .max)
         } else {
-            let holders = Set(removed.compactMap(\.token).compactMap(LockValue.holderName).map(Escaping.name)).sorted()
+            let holders = removed.compactMap(\.token).compactMap(LockValue.holderName).map(Escaping.name).distinctNames
             clients = holders.isEmpty || verdict.name != .released ? nil : "taken from \(holders.joined(separator: ", "))"
         }
     }

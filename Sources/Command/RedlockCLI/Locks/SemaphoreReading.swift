@@ -82,7 +82,8 @@ struct SemaphoreReading: Sendable {
     /// The semaphores that these locks belong to, in the order of their names.
     static func all(among locks: some Sequence<LockReading>) -> [SemaphoreReading] {
         let parts = locks.compactMap { lock in lock.part.map { (name: $0.semaphore, lock: lock) } }
-        return Dictionary(grouping: parts, by: \.name).sorted { $0.key < $1.key }.map { SemaphoreReading($0, $1.map(\.lock)) }
+        let byName = Dictionary(grouping: parts) { Array($0.name.utf8) }
+        return parts.map(\.name).distinctNames.map { SemaphoreReading($0, byName[Array($0.utf8), default: []].map(\.lock)) }
     }
 
     var isInUse: Bool { !permits.isEmpty || !waiters.isEmpty }

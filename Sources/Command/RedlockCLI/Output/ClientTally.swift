@@ -1,4 +1,5 @@
 import CommandOutput
+import RedlockCore
 
 /// The number and the names of the clients that wait for a lock, or share it. Pure.
 struct ClientTally: Sendable, Hashable {
@@ -23,7 +24,7 @@ struct ClientTally: Sendable, Hashable {
     func list(atMost limit: Int = usualLimit) -> String {
         var groups: [(name: String, count: Int)] = []
         for name in names {
-            if groups.last?.name == name { groups[groups.count - 1].count += 1 } else { groups.append((name, 1)) }
+            if name.hasSameBytes(as: groups.last?.name) { groups[groups.count - 1].count += 1 } else { groups.append((name, 1)) }
         }
         var shown = groups.prefix(limit).map { Escaping.name($0.name) + ($0.count > 1 ? " ×\($0.count)" : "") }
         if groups.count > limit || names.count < count { shown.append("…") }
