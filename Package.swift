@@ -119,7 +119,7 @@ let package = Package(
 
         // Argument parsing and output formatting that all commands share.
         .target(
-            name: "CommandOutput", dependencies: ["RedlockCore", argumentParser], path: "Sources/Command/CommandOutput",
+            name: "CommandOutput", dependencies: ["CChild", "RedlockCore", argumentParser], path: "Sources/Command/CommandOutput",
             swiftSettings: settings),
         // The C code of the processes that `redlock run` forks.
         .target(name: "CChild", path: "Sources/Command/CChild"),

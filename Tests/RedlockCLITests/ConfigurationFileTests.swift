@@ -131,15 +131,16 @@ struct ConfigurationFileTests {
             ("nodez: [redis://a]", "there is no key nodez in the file; write one of nodes,"),
             ("password: s3cret", "write password-env: NAME or password-file: PATH"),
             ("user: bob", "user has no password"),
-            ("password-env: NOT_SET", "names NOT_SET, which is not set; export it"),
-            ("password-file: /nonexistent", "password-file is /nonexistent, which is not there"),
+            ("password-env: NOT_SET", "password-env names a variable that is not set; export it"),
+            ("password-file: /dev/none", "password-file is /dev/none, which is not there"),
+            ("password-file: s3cret", "password-file names no file"), ("s3cret: a", "there is an unknown key in the file"),
             ("password-env: A\npassword-file: b", "both there"),
-            ("max-ttl: 60", "max-ttl is 60; write a number and a unit"),
-            ("max-ttl: 25h", "max-ttl is 25h; it must be 10ms to 24h"),
-            ("drift: 1%", "drift is 1%; write a number from 0 to 0.5"),
-            ("drift: .nan", "drift is .nan; write a number"),
-            ("quarantine: perhaps", "quarantine is perhaps; write true or false"),
-            ("tls: {ca: /nonexistent.pem}", "tls.ca is /nonexistent.pem"),
+            ("max-ttl: 60", "max-ttl cannot be used: write a number and a unit"),
+            ("max-ttl: 25h", "max-ttl cannot be used: it must be 10ms to 24h"),
+            ("drift: 1%", "drift cannot be used: write a number from 0 to 0.5"),
+            ("drift: .nan", "drift cannot be used: write a number"),
+            ("quarantine: perhaps", "quarantine cannot be used: write true or false"),
+            ("tls: {ca: /dev/none.pem}", "tls.ca is /dev/none.pem"),
             ("tls: {server-name: x}\nnodes: [redis://a]", "yaml:2: nodes[0] cannot be used: it has no TLS, but TLS options are set"),
             ("tls: {min-version: 1.1}\nnodes: [rediss://a]", "write 1.2 or 1.3"),
             ("{\"prefix\": null}", "prefix is not a text; write it in quotes"), ("max-ttl: [1s]", "max-ttl is not one value"),
@@ -216,7 +217,7 @@ struct ConfigurationFileTests {
             empty.nodes == nil && empty.values.isEmpty
                 && empty.common.allSatisfy { $0.access.servers.password == nil && $0.access.servers.tls == nil })
         let error = #expect(throws: ValidationError.self) { try read(environment: ["REDLOCK_MAX_TTL": "60"]) }
-        #expect(error?.message.hasPrefix("REDLOCK_MAX_TTL is 60; write a number and a unit") == true)
+        #expect(error?.message.hasPrefix("REDLOCK_MAX_TTL cannot be used: write a number and a unit") == true)
         let twice = try read(environment: ["REDLOCK_NODES": "redis://a,redis://a:6379"])
         #expect(performing: { try twice.deployment() }, throws: { "\($0)".contains("same server") })
     }

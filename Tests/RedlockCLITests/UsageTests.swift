@@ -13,7 +13,7 @@ struct UsageTests {
         "exits with 64 and says what to do",
         arguments: [
             (["status"], "REDLOCK_NODES"),
-            (["status", "--max-ttl", "0s"], "--max-ttl is 0s; it must be 10ms to 24h"),
+            (["status", "--max-ttl", "0s"], "--max-ttl cannot be used: it must be 10ms to 24h"),
             (["status", "redis://:s3cr3t and more@\(node.dropFirst(8))"], "Unexpected argument 2\nredlock: write --node before each URL"),
             (["inspect", "--node", node, "redlock.fence:x"], "choose another"),
             (["run", "--node", node, "x", "ls"], "after --"),

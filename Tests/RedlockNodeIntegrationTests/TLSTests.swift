@@ -273,18 +273,21 @@ struct TLSTests {
             return fault?.detail
         }
         let unusable = "cannot be used over TLS: "
-        for path in ["/nonexistent", "/dev/null", one.keyPath] {
+        for path in ["/dev/none", "/dev/null", one.keyPath] {
             #expect(detail("ca=\(path)") == "\(unusable)\(path) is missing, unreadable or not PEM")
         }
-        #expect(detail("cert=/nonexistent&key=\(one.keyPath)") == "\(unusable)/nonexistent is missing, unreadable or not PEM")
+        #expect(detail("cert=/dev/none&key=\(one.keyPath)") == "\(unusable)/dev/none is missing, unreadable or not PEM")
         #expect(
-            detail("cert=\(one.certificatePath)&key=/nonexistent")
-                == "\(unusable)/nonexistent is missing, unreadable or not PEM, or is no RSA, ECDSA or Ed25519 key")
+            detail("cert=\(one.certificatePath)&key=/dev/none")
+                == "\(unusable)/dev/none is missing, unreadable or not PEM, or is no RSA, ECDSA or Ed25519 key")
         #expect(
             detail("cert=\(one.keyPath)&key=\(one.certificatePath)") == "\(unusable)\(one.keyPath) is missing, unreadable or not PEM")
         #expect(
             detail("cert=\(one.certificatePath)&key=\(other.keyPath)")
                 == "\(unusable)\(other.keyPath) is not the key of the certificate in \(one.certificatePath)")
+        for (query, setting) in [("ca=s3cret", "ca"), ("cert=/s3cret&key=k", "cert"), ("cert=\(one.certificatePath)&key=s3/cret", "key")] {
+            #expect(detail(query) == "\(unusable)the TLS setting \(setting) names no file; write the path of a PEM file")
+        }
         let locked = "\(one.keyPath);locked"
         _ = try await Program("openssl").run(
             ["pkey", "-in", one.keyPath, "-aes128", "-passout", "pass:x", "-out", locked], seconds: 60)

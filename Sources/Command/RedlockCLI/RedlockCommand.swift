@@ -66,6 +66,8 @@ struct RedlockCommand: AsyncParsableCommand {
     static func main() async {
         openStandardDescriptors()
         _ = InheritedState.atStart
+        _ = RawArguments.text
+        SecretArguments.hideFromProcessList()
         do {
             try RawArguments.requireText()
             try refuseUnknownCommand()
@@ -92,7 +94,7 @@ struct RedlockCommand: AsyncParsableCommand {
         // A request for help or the version is not a failure, and goes to standard output.
         let isRequest = exitCode(for: error) == .success
         if isRequest, !mayHaveDashedName { exit(withError: error) }
-        let message = isRequest ? "there is no such option" : withoutArguments(message(for: error))
+        let message = isRequest ? "there is no such option" : SecretArguments.removed(from: message(for: error), arguments: RawArguments.text)
         for line in message.split(separator: "\n") { StandardError.log(String(line)) }
         if mayHaveDashedName { StandardError.log("if a name begins with -, write it last, after --") }
         if isRequest { Foundation.exit(ExitStatus.usage) }
@@ -133,31 +135,13 @@ struct RedlockCommand: AsyncParsableCommand {
             return
         }
         let near = names.filter { Set($0).symmetricDifference(word).count < 3 && $0.first == word.first }
+        // Anything but a plain word may be a secret, such as a node's URL.
+        let isPlain = word.wholeMatch(of: /[a-z-]{1,12}/) != nil
         throw CommandFailure(
             ExitStatus.usage,
-            "there is no command \(Escaping.name(word)); "
+            (isPlain ? "there is no command \(word); " : "the first argument is no command; ")
                 + (near.isEmpty
                     ? "write one of \(names.joined(separator: ", "))"
                     : "did you mean \(near.joined(separator: " or "))?"))
-    }
-
-    /// Removes command-line arguments from an error message of the argument parser, and names their positions
-    /// instead. An argument could be a secret: a lock token, or a URL with a password.
-    private static func withoutArguments(_ message: String) -> String {
-        var shown = message
-        for (index, argument) in RawArguments.text.enumerated().dropFirst(2) {
-            for secret in [argument, argument.split(separator: "=", maxSplits: 1).last.map(String.init) ?? ""]
-            where mayBeSecret(secret) {
-                shown = shown.replacing("The value '\(secret)'", with: "Argument \(index)").replacing(
-                    "'\(secret)'", with: "\(index)")
-            }
-        }
-        return shown.replacing(#/, but \d+ was specified/#, with: "")
-    }
-
-    /// Whether an argument is long enough to be a secret, and does not look like the name of an option.
-    private static func mayBeSecret(_ argument: String) -> Bool {
-        let isOptionName = argument.hasPrefix("--") && argument.wholeMatch(of: #/--[a-z]+(-[a-z]+)*/#) != nil
-        return argument.count > 7 && !isOptionName
     }
 }

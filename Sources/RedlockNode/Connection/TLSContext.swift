@@ -98,7 +98,7 @@ final class TLSContext: Sendable {
         }
         configuration.verifySignatureAlgorithms = configuration.verifySignatureAlgorithms ?? signatureAlgorithms
         configuration.curves = configuration.curves ?? curves
-        try loadFiles(of: options, into: &configuration)
+        try loadFiles(of: options, into: &configuration, spelling)
         switch options.verification {
         case .full: break
         case .authorityOnly: configuration.certificateVerification = .noHostnameVerification
@@ -118,18 +118,20 @@ final class TLSContext: Sendable {
 
     /// Reads the CA certificates, the client certificate and its key into `configuration`, as far as `options` name
     /// them.
-    private static func loadFiles(of options: NodeEndpoint.TLSOptions, into configuration: inout TLSConfiguration) throws(NodeFault) {
+    private static func loadFiles(of options: NodeEndpoint.TLSOptions, into configuration: inout TLSConfiguration, _ spelling: URLSpelling)
+        throws(NodeFault)
+    {
         // The file that is being read, for the error message.
-        var file = options.caFile ?? ""
+        var (setting, file) = ("ca", options.caFile ?? "")
         var needsPassphrase = false
         do {
             if let ca = options.caFile {
                 configuration.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(ca))
             }
             if let certificate = options.certificateFile, let key = options.keyFile {
-                file = certificate
+                (setting, file) = ("cert", certificate)
                 configuration.certificateChain = try NIOSSLCertificate.fromPEMFile(certificate).map { .certificate($0) }
-                file = key
+                (setting, file) = ("key", key)
                 let privateKey = try NIOSSLPrivateKey(file: key, format: .pem) { (answer: ([UInt8]) -> Void) in
                     needsPassphrase = true
                     answer([])
@@ -141,7 +143,11 @@ final class TLSContext: Sendable {
                 let command = "openssl pkey -in \(Quoting.shellWord(file)) -out NEW"
                 throw NodeFault(.tls, "cannot be used over TLS: \(file) has a passphrase; write the key without one: \(command)")
             }
-            let otherKind = file == options.keyFile ? ", or is no RSA, ECDSA or Ed25519 key" : ""
+            guard System.isEvidentPath(file) else {
+                throw NodeFault(
+                    .tls, "cannot be used over TLS: the TLS setting \(spelling.option(setting)) names no file; write the path of a PEM file")
+            }
+            let otherKind = setting == "key" ? ", or is no RSA, ECDSA or Ed25519 key" : ""
             throw NodeFault(.tls, "cannot be used over TLS: \(file) is missing, unreadable or not PEM\(otherKind)")
         }
     }

@@ -51,7 +51,8 @@ struct PresentedCertificate {
             case _? where spelling.isOneOfSeveral: "\(spelling.matchCertificateNames); or \(skipName)"
             case let name?: "add \(spelling.serverName(name))"
             }
-        return "its certificate is for \(shown), not for \(expectedName ?? address ?? "this host"); if it is the right server, \(remedy)"
+        let expected = expectedName.map(spelling.shown) ?? address ?? "this host"
+        return "its certificate is for \(shown), not for \(expected); if it is the right server, \(remedy)"
     }
 
     private var isForExpectedHost: Bool {

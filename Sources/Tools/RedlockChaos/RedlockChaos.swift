@@ -3,6 +3,7 @@ import CommandOutput
 import Foundation
 import RedisServers
 import Redlock
+import RedlockCore
 
 /// Tries to break Redlock, in virtual time and on real servers.
 @main
@@ -32,8 +33,19 @@ struct RedlockChaos: AsyncParsableCommand {
     static func main() async {
         // The harness's own child processes have nothing to report.
         let children = [ClientCommand.configuration.commandName, OnceClient.configuration.commandName]
-        if !children.contains(CommandLine.arguments.dropFirst().first) { prepareToReport() }
-        await main(nil)
+        let arguments = CommandLine.arguments
+        SecretArguments.hideFromProcessList()
+        if !children.contains(arguments.dropFirst().first) { prepareToReport() }
+        do {
+            var command = try parseAsRoot(Array(arguments.dropFirst()))
+            if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }
+        } catch {
+            if error is ExitCode || exitCode(for: error) == .success { exit(withError: error) }
+            let lines = SecretArguments.removed(from: fullMessage(for: error), arguments: arguments).unicodeScalars
+                .split(separator: "\n", omittingEmptySubsequences: false)
+            for line in lines { try? Terminal.error.write(Quoting.oneLine(String(line)) + "\n") }
+            Foundation.exit(exitCode(for: error).rawValue)
+        }
     }
 
     /// Makes sure that neither a signal nor a closed output keeps a command from reaching its verdict.

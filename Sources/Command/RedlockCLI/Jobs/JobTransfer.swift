@@ -43,7 +43,7 @@ struct JobTransfer {
             try StandardOutput.write(text: text)
         } else {
             do throws(JobFile.Fault) { try JobFile.write(text, to: path) } catch {
-                throw Self.failure(error, of: Escaping.name(path), ExitStatus.output)
+                throw Self.failure(error, of: Escaping.path(path, or: "the file of --export"), ExitStatus.output)
             }
         }
         return JobTransferReport(exported: merges, nodes: survey.nodeRows, quorum: deployment.quorum, note: scope.note)
@@ -59,7 +59,8 @@ struct JobTransfer {
     /// Parses a whole file. Call this before connecting, so that a wrong file is refused at once.
     static func jobs(at path: String, prefix: String) throws(CommandFailure) -> [StoredJob] {
         do throws(JobFile.Fault) { return try JobFile.jobs(in: JobFile.read(from: path), prefix: prefix) } catch {
-            throw failure(error, of: path == JobFile.standardStream ? "standard input" : Escaping.name(path), ExitStatus.usage)
+            let source = path == JobFile.standardStream ? "standard input" : Escaping.path(path, or: "the file of --import")
+            throw failure(error, of: source, ExitStatus.usage)
         }
     }
 

@@ -6,6 +6,8 @@ import RedlockNode
 import Yams
 
 /// Reads a YAML or JSON configuration file. Every error names the file, the line, the key and the fix.
+///
+/// A slip can put a password anywhere in the file, so errors repeat only what is evidently a key, a variable or a path.
 struct ConfigurationReader {
     /// The path of the file. Relative paths inside the file are resolved against its directory.
     let path: String
@@ -145,8 +147,8 @@ struct ConfigurationReader {
             let name = try text(node, "password-env")
             if let value = environment[name], !value.isEmpty { return value }
             let isRemoved = RemovedVariables(in: environment).contains(name)
-            let explanation = isRemoved ? LostSettings.explanation : "which is not set; export it, or write password-file"
-            throw usageError(node, "password-env names \(Escaping.name(name)), \(explanation)")
+            if isRemoved { throw usageError(node, "password-env names \(Escaping.name(name)), \(LostSettings.explanation)") }
+            throw usageError(node, "password-env names a variable that is not set; export it, or write password-file")
         case (nil, let node?):
             let password = try Self.contents(of: try file(node, "password-file"))
             if !Setting.password(in: password).isEmpty { return password }
@@ -157,8 +159,12 @@ struct ConfigurationReader {
     /// Resolves a path in the configuration, and checks that the file is readable.
     private func file(_ node: Node, _ key: String) throws -> String {
         let folder = URL(fileURLWithPath: path).deletingLastPathComponent()
-        let full = URL(fileURLWithPath: try text(node, key), relativeTo: folder).path
+        let written = try text(node, key)
+        let full = URL(fileURLWithPath: written, relativeTo: folder).path
         if FileManager.default.isReadableFile(atPath: full) { return full }
+        guard System.isEvidentPath(written, in: folder.path) else {
+            throw usageError(node, "\(key) names no file; write a full path, or one that begins in this file's folder")
+        }
         throw usageError(
             node,
             "\(key) is \(Escaping.name(full)), which is not there or cannot be read; check the path and its permissions"
@@ -169,7 +175,7 @@ struct ConfigurationReader {
 
     /// Reads a text file of at most 1 MiB. The limit matters because the path may name an endless device.
     private static func contents(of path: String) throws -> String {
-        let shownPath = Escaping.name(path)
+        let shownPath = Escaping.path(path, or: "the configuration file")
         func unreadable() -> ValidationError {
             ValidationError(
                 "\(shownPath) cannot be read: \(String(cString: strerror(errno))); check the path and its permissions")
@@ -216,13 +222,18 @@ struct ConfigurationReader {
                     pair.key, "password does not belong in this file; write password-env: NAME or password-file: PATH")
             }
             guard known.contains(key) else {
-                throw usageError(
-                    pair.key,
-                    "there is no key \(Escaping.name(key)) in \(name); write one of \(known.joined(separator: ", "))")
+                let fault = Self.resemblesKey(key) ? "there is no key \(Escaping.name(key))" : "there is an unknown key"
+                throw usageError(pair.key, "\(fault) in \(name); write one of \(known.joined(separator: ", "))")
             }
             guard pairs[key] == nil else { throw usageError(pair.key, "\(key) is there twice; write it once") }
             pairs[key] = pair.value
         }
+    }
+
+    /// Whether a text is one of our keys, or a misspelling of one. In `{url: redis://:a,b@host}`, the rest of the password is a key too.
+    private static func resemblesKey(_ text: String) -> Bool {
+        let keys = ["nodes", "url"] + Setting.all.map(\.name) + accessKeys + Setting.tlsNames
+        return text.utf8.count < 30 && keys.contains { $0.difference(from: text.lowercased()).count < 4 }
     }
 
     private var shownPath: String { Escaping.name(path) }
@@ -252,7 +263,7 @@ struct ConfigurationReader {
                 as? (duplicates: [String], context: YamlError.Context)
             {
                 ValidationError(
-                    "\(shownPath):\(context.mark.line): \(keys.map(Escaping.name).joined(separator: ", ")) is there twice; write it once"
+                    "\(shownPath):\(context.mark.line): \(keys.first(where: Self.resemblesKey).map(Escaping.name) ?? "a key") is there twice; write it once"
                 )
             } else {
                 ValidationError("\(shownPath) is neither YAML nor JSON; is it the right file?")

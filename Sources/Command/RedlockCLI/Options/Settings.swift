@@ -66,10 +66,10 @@ struct Settings: Sendable {
         }
     }
 
-    /// Parses and stores one setting. `place` names its source in the error message.
+    /// Parses and stores one setting. The error names `place`, and not the value, which may be a misplaced secret.
     mutating func set(_ name: String, to text: String, at place: String) throws {
         do { try Setting.all.first { $0.name == name }?.read(text, &configuration) } catch {
-            throw ValidationError("\(place) is \(Escaping.name(text)); \(error)")
+            throw ValidationError("\(place) cannot be used: \(error)")
         }
         values[name] = text
         keysAboveEnvironment.insert(name)

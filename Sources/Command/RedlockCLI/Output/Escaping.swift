@@ -1,9 +1,13 @@
 import CommandOutput
 import RedlockCore
+import RedlockNode
 
 extension Escaping {
     /// What is shown in place of a token for a lock in its cooldown.
     static let cooldown = "cooldown"
+
+    /// A path for an error message, or `setting` if the text may be a secret instead of a path.
+    static func path(_ text: String, or setting: String) -> String { System.isEvidentPath(text) ? name(text) : setting }
 
     /// A prefix of a lock's token that is long enough to recognize it, but too short to release the lock: at most 8
     /// characters, and at most half of the token.

@@ -27,8 +27,7 @@ extension RedlockConfiguration {
             do {
                 try setting.read(text, &self)
             } catch {
-                throw RedlockError(
-                    .invalidConfiguration, "\(setting.name) is \"\(NodeFault.safe(text))\" in the configuration; \(error)")
+                throw RedlockError(.invalidConfiguration, "\(setting.name) in the configuration cannot be used: \(error)")
             }
         }
     }
@@ -75,7 +74,7 @@ extension ConfigReader {
     private func accessSettings() throws(RedlockError) -> AccessSettings {
         let access: AccessSettings
         do {
-            access = try AccessSettings { scope, key in try text(scope + key, isSecret: !key.hasPrefix("tls.")) }
+            access = try AccessSettings { scope, key in try text(scope + key, isSecret: true) }
         } catch let error as RedlockError {
             throw error
         } catch {

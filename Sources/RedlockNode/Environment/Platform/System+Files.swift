@@ -7,6 +7,15 @@ import Glibc
 #endif
 
 extension System {
+    /// Whether a message may repeat a text that was given as a path, because its first name exists. Any other text may be a secret in
+    /// the wrong place, such as a private key instead of its path. This blocks on the file system.
+    ///
+    /// - Parameter folder: where a relative path begins.
+    package static func isEvidentPath(_ text: String, in folder: String = ".") -> Bool {
+        guard let first = text.unicodeScalars.split(separator: "/").first else { return false }
+        return FileStamp(ofFile: "\(text.unicodeScalars.first == "/" ? "" : folder)/\(String(first))") != nil
+    }
+
     /// The entries of a directory; nil if `path` is not a readable directory. This blocks on the file system.
     static func names(inDirectory path: String) -> [String]? {
         guard let directory = opendir(path) else { return nil }

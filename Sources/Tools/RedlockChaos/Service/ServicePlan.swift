@@ -50,6 +50,11 @@ struct ServicePlan: Sendable {
 
     func maskingPasswords(in text: String) -> String { storage?.maskingPasswords(in: text) ?? text }
 
+    /// A word of the user's commands without the storage's passwords, and without that of any URL, unless a variable supplies it.
+    private func masked(_ word: String) -> String {
+        maskingPasswords(in: word).replacing(#/(://[^\s:/@]*:|[?&](?:sentinel_)?pass(?:word)?=)[^\s$@&'"][^\s@&'"]*/#) { "\($0.1)***" }
+    }
+
     /// The command line that repeats a run.
     func commandLine(of plan: RunPlan) -> String {
         var words = ["redlock-chaos", "test"]
@@ -61,7 +66,7 @@ struct ServicePlan: Sendable {
         if timeout != Self.defaultTimeout { words += ["--timeout", timeout.argument] }
         if server != RedisServer.Options.defaultProgram { words += ["--server", server] }
         if let storage { words += ["--storage", storage.masked] }
-        words += ["--seed", "\(plan.seed)", "--check", maskingPasswords(in: check), "--"] + command.map(maskingPasswords)
+        words += ["--seed", "\(plan.seed)", "--check", masked(check), "--"] + command.map(masked)
         return words.map(Quoting.shellWord).joined(separator: " ")
     }
 }

@@ -71,7 +71,7 @@ import Testing
         let read = try RedlockConfiguration(configReader: ConfigReader(provider: JSONLikeProvider(numbers: ["lanes": 1, "drift": 0])))
         #expect(read.lanes == 1 && read.driftFactor == 0)
         let error = #expect(throws: RedlockError.self) { try flags(from: JSONLikeProvider(numbers: ["fencing": 2])) }
-        #expect(error?.message == "fencing is \"2\" in the configuration; write true or false")
+        #expect(error?.message == "fencing in the configuration cannot be used: write true or false")
     }
 }
 #endif
