@@ -111,6 +111,39 @@ extension EndToEnd {
             }
         }
 
+        @Test func `an export replaces a file only if nothing in it is lost`() async throws {
+            try await withTemporaryFolder { folder in
+                try await withRedisServer { server in
+                    let path = folder.appending(path: "jobs.json").path
+                    let sample = try String(contentsOfFile: Self.sample, encoding: .utf8)
+                    let program = Program(patientWith: [server.url])
+                    func export(over text: String) async throws -> Int32 {
+                        try text.write(toFile: path, atomically: true, encoding: .utf8)
+                        let result = try await program("jobs", "--export", path)
+                        #expect(try result.status == 0 || String(contentsOfFile: path, encoding: .utf8) == text, "\(result)")
+                        return result.status
+                    }
+                    let losses = [
+                        ["DEL", "redlock.job:purge"], ["DEL", "backup"], ["SET", "redlock.job:backup", "redlock.job 900 1 completed 0"],
+                        // The job has run again, but is no longer retired.
+                        ["SET", "redlock.job:purge", "redlock.job 1790086400000 1 completed 0"],
+                    ]
+                    for loss in losses {
+                        #expect(try await importSample([server.url]).status == 0)
+                        try await server.obey(loss)
+                        #expect(try await export(over: sample) == 75, "\(loss)")
+                    }
+                    #expect(try await importSample([server.url]).status == 0)
+                    for other in ["nodes: []", String(sample.dropLast(9))] { #expect(try await export(over: other) == 75) }
+                    // What an operator has changed or released is not lost.
+                    #expect(try await program("jobs", "purge", "--resume").status == 0)
+                    #expect(try await program("release", "backup", "--force", "--yes").status == 0)
+                    #expect(try await export(over: sample) == 0)
+                    #expect(try await program("jobs", "--export", path).status == 0)
+                }
+            }
+        }
+
         @Test func `doctor and a retirement note nodes that would forget jobs, until the remedy is followed`() async throws {
             try await withVotingFleet { fleet, nodes in
                 let program = Program(nodes: nodes, variables: ["REDLOCK_TIMEOUT": "20s"])
@@ -138,7 +171,7 @@ extension EndToEnd {
                 try await withRedisServer { server in
                     let (path, log) = (library + ".json", library + ".log")
                     let sample = try String(contentsOfFile: Self.sample, encoding: .utf8)
-                    try (sample + "a longer file").write(toFile: path, atomically: true, encoding: .utf8)
+                    try (sample + "  \n  \n").write(toFile: path, atomically: true, encoding: .utf8)
                     #expect(try await importSample([server.url]).status == 0)
 
                     var program = Self.terminal([server.url])
@@ -167,13 +200,13 @@ extension EndToEnd {
                     #expect(try String(contentsOfFile: path, encoding: .utf8) == "good")
 
                     let option = try #require(refused.errors.firstMatch(of: /`(.*?)`/)).1
-                    #expect(try await program.shell("redlock jobs --export '\(path)' \(option)").status == 0)
+                    #expect(try await program.shell(": >'\(path)'; redlock jobs --export '\(path)' \(option)").status == 0)
                     #expect(try String(contentsOfFile: path, encoding: .utf8) == String(contentsOfFile: Self.sample, encoding: .utf8))
                     #expect(try await program.shell("ls -l '\(path)'").output.hasPrefix("-rw-r-----"))
                     #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path) == ["jobs.json"])
 
                     try await server.perform("SET", "redlock.job:own", "redlock.job 900 1 completed 0")
-                    let partial = try await program("jobs", "--export", path, "--json")
+                    let partial = try await program("jobs", "--export", path + ".2", "--json")
                     #expect(partial.status == 0 && partial.output.contains(option), "\(partial)")
                 }
             }

@@ -73,8 +73,8 @@ struct JobsCommand: AsyncParsableCommand {
               69  too few nodes responded
               74  the output or the file could not be written
               75  the job to change has no valid record, --run-now was used on a cron job,
-                  --export found no jobs (or only jobs under a longer prefix), or a job
-                  isn't stored on a quorum after --import
+                  --export found no jobs (or only jobs under a longer prefix) or would
+                  lose data in the file, or a job isn't stored on a quorum after --import
             """)
 
     @Argument(help: ArgumentHelp("The jobs to show. (default: all)", valueName: "job"))

@@ -85,6 +85,12 @@ struct JobMerge: Sendable {
     var isOnQuorum: Bool { readNodes.count(where: hasJob) >= quorum }
     var isOnAllReadNodes: Bool { readNodes.allSatisfy(hasJob) }
 
+    /// Whether the file knows something that the nodes together do not, so that an export would lack it.
+    var isAheadOfNodes: Bool {
+        let known = JobRecord.merged(readNodes.compactMap(\.record), at: timeMs)
+        return saved.record != nil && saved.record != known && job.record != known || !readNodes.contains(where: hasCooldown)
+    }
+
     func isLacking(onNode index: Int) -> Bool { nodes[index].map { !hasJob($0) } ?? false }
 
     private func hasJob(_ keys: JobKeys) -> Bool { hasRecord(keys) && hasCooldown(keys) }

@@ -42,11 +42,28 @@ struct JobTransfer {
         if path == JobFile.standardStream {
             try StandardOutput.write(text: text)
         } else {
+            try await refuseLoss(ofFileAt: path)
             do throws(JobFile.Fault) { try JobFile.write(text, to: path) } catch {
                 throw Self.failure(error, of: Escaping.path(path, or: "the file of --export"), ExitStatus.output)
             }
         }
         return JobTransferReport(exported: merges, nodes: survey.nodeRows, quorum: deployment.quorum, note: scope.note)
+    }
+
+    /// Throws if `path` has anything that a new export would not have, because the file may be its only copy.
+    private mutating func refuseLoss(ofFileAt path: String) async throws(CommandFailure) {
+        guard JobFile.hasContents(at: path) else { return }
+        func refusal(_ cause: String) -> CommandFailure {
+            CommandFailure(ExitStatus.notObtained, "\(Escaping.name(path)) was not replaced, because \(cause); export to a new file")
+        }
+        guard let saved = try? JobFile.jobs(in: JobFile.read(from: path), prefix: deployment.prefix) else {
+            throw refusal("it cannot be read as an export")
+        }
+        let lost = await merge(saved).filter(\.isAheadOfNodes)
+        guard survey.isComplete else { throw tooFewNodes("nothing was exported") }
+        guard let first = lost.first else { return }
+        let others = lost.count > 1 ? " and \(lost.count - 1) more" : ""
+        throw refusal("the nodes lack what it knows of \(Escaping.name(first.job.name))\(others)")
     }
 
     /// The prefix as an operator writes it, without a voter's tag.
