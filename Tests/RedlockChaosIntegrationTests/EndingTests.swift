@@ -13,8 +13,10 @@ import Testing
     }
 
     private static let verdicts = ["valid", "broken", "harness failure", "unknown"]
-    /// The harness writes files of such names, but it has not written these.
-    private static let usersFiles = ["node-7.log", "report.html", "clients/client-list.txt"]
+    /// The harness writes files of such names, but it has not written these, and this run does not need their names.
+    private static func usersFiles(for ending: Ending) -> [String] {
+        ["node-7.log", ending.arguments[0] == "test" ? "report.html" : "server-1.log", "clients/client-list.txt"]
+    }
 
     private let program: ChaosProgram
     private let report: URL
@@ -36,7 +38,7 @@ import Testing
         if ending.hasFolder { try checkVerdict(of: ending, output: output) } else { #expect(output.contains(ending.words), "\(output)") }
         guard ending.folder == .reused else { return }
         let files = try FileManager.default.subpathsOfDirectory(atPath: report.path).filter { !$0.hasPrefix(".") }
-        #expect(Set(files) == Set(Self.usersFiles + ["clients", "verdict.json"]))
+        #expect(Set(files) == Set(Self.usersFiles(for: ending) + ["clients", "verdict.json"]))
     }
 
     @Test(.long) func `the manual's script for load does not hide a crash`() async throws {
@@ -117,7 +119,7 @@ import Testing
             let earlier = try await ChaosProgram.run(withReport(Ending.test("exit 9")))
             try #require(earlier.status == 1 && files.fileExists(atPath: report.appending(path: "storage.rdb").path), "\(earlier.output)")
             try files.createDirectory(at: report.appending(path: "clients"), withIntermediateDirectories: true)
-            for name in Self.usersFiles { try Data().write(to: report.appending(path: name)) }
+            for name in Self.usersFiles(for: ending) { try Data().write(to: report.appending(path: name)) }
         }
     }
 

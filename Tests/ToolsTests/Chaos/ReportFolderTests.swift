@@ -30,11 +30,31 @@ import Testing
         #expect(try filesAfterPreparing() == ["02-line", "02-line/notes.txt", "report.html"])
     }
 
-    @Test func `without a list, the verdict tells which files belong to it`() throws {
+    @Test(arguments: [
+        ("run", "report.html"), ("run", "history.jsonl"), ("run", "node-5.log"), ("test", "verdict.json"), ("test", "timeline.log"),
+        ("test", "storage.rdb"),
+    ])
+    func `a run does not begin if it would replace a user's file`(command: String, name: String) async throws {
+        try add(name, "mine")
+        let service = try TestCommand.parse(["--report", folder.path, "--check", "true", "--", "true"]).plans().run
+        let plan = command == "test" ? service : RunPlan(folder: folder.path)
+        let result = await RunResult.conclude(plan, screen: RunScreen(isQuiet: true)) { RunResult(plan, .valid, reason: "it has begun") }
+        #expect(result.word == .harnessFailure && result.reason.contains("a file \(name) that"), "\(result.reason)")
+        #expect(try String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8) == "mine")
+    }
+
+    @Test func `a file or a link that appears during the run is not replaced`() throws {
+        try add("report.html", "mine")
+        try FileManager.default.createSymbolicLink(atPath: "\(folder.path)/node-1.log", withDestinationPath: "report.html")
+        for name in ["report.html", "node-1.log"] { #expect(throws: (any Error).self) { try folder.write(Data(), to: name) } }
+        #expect(try filesAfterPreparing() == ["report.html", "node-1.log"])
+        #expect(try String(contentsOfFile: "\(folder.path)/report.html", encoding: .utf8) == "mine")
+    }
+
+    @Test func `a verdict without a list makes no file the harness's own`() throws {
+        try add("verdict.json", RunResult(RunPlan(folder: folder.path), .valid, reason: "").verdictJSON)
+        try add("report.html")
         try FileManager.default.removeItem(atPath: "\(folder.path)/.redlock-chaos-files")
-        let plan = try TestCommand.parse(["--check", "true", "--", "true"]).plans().run
-        try add("verdict.json", ServiceResult(plan, .broken, reason: "it crashed").verdictJSON)
-        for name in ["storage.rdb", "timeline.log", "report.html"] { try add(name) }
-        #expect(try filesAfterPreparing() == ["report.html"])
+        #expect(try filesAfterPreparing() == ["verdict.json", "report.html"])
     }
 }

@@ -30,10 +30,9 @@ struct ReportOptions: ParsableArguments {
         screen.finish()
         print(json ? result.verdictJSON : result.summary)
         let folder = result.run.plan.folder
-        let path = "\(folder)/\(name)"
-        let hasFile = FileManager.default.fileExists(atPath: path)
+        let pointer = ReportFolder(folder).has(name) ? "\(label): \(folder)/\(name)" : nil
         // The verdict itself names a signal.
-        try end(folder, result.run.word.exitCode, hasFile ? "\(label): \(path)" : nil, isCutShort: false)
+        try end(folder, result.run.word.exitCode, pointer, isCutShort: false)
     }
 
     /// Prints where the reports are, or deletes them after a clean run unless the user wants them. Throws a nonzero

@@ -158,8 +158,9 @@ struct ChaosCluster: RunStage {
 extension NodeClocks {
     fileprivate init(inReportOf plan: RunPlan) async throws {
         let folder = ReportFolder(plan.folder).claimFolder("clocks")
-        try folder.prepare()
-        for name in Self.fileNames(nodes: plan.nodes) { folder.claim(name) }
+        let names = Self.fileNames(nodes: plan.nodes)
+        try folder.prepare(needing: names.contains)
+        for name in names { try folder.claim(name) }
         try await self.init(folder: folder.path, nodes: plan.nodes)
     }
 

@@ -42,6 +42,8 @@ final class ClientProcesses: Crew {
         }
     }
 
+    static func mayWrite(_ name: String) -> Bool { name.wholeMatch(of: /client-\d+(-\d+\.jsonl|\.log)/) != nil }
+
     private func historyName(of client: Int, _ start: Int) -> String { "client-\(client + 1)-\(start + 1).jsonl" }
 
     private func logName(of client: Int) -> String { "client-\(client + 1).log" }
@@ -52,11 +54,11 @@ final class ClientProcesses: Crew {
 
     /// Does nothing if the client runs, or has crashed. Faults that overlap may have killed the same one, and each starts it again.
     func start(_ client: Int) async throws {
-        let next = members.withLock { members -> Int? in
+        let next = try members.withLock { members -> Int? in
             guard members[client].isMeantToBeGone, members[client].process?.isRunning != true else { return nil }
             // Under the lock, because `histories` must never lead to an earlier run's file.
-            folder.claim(historyName(of: client, members[client].starts))
-            if members[client].starts == 0 { folder.claim(logName(of: client)) }
+            try folder.claim(historyName(of: client, members[client].starts))
+            if members[client].starts == 0 { try folder.claim(logName(of: client)) }
             defer { members[client] = Member(starts: members[client].starts + 1, isMeantToBeGone: false) }
             return members[client].starts
         }

@@ -51,7 +51,7 @@ final class Referee: Sendable {
     init(_ plan: RunPlan, screen: RunScreen) throws {
         self.plan = plan
         self.screen = screen
-        try ReportFolder(plan.folder).claimFolder(ClientProcesses.folderName).prepare()
+        try ReportFolder(plan.folder).claimFolder(ClientProcesses.folderName).prepare(needing: ClientProcesses.mayWrite)
         for fault in plan.skipped { screen.say("skipped \(fault)", evenIfQuiet: true) }
     }
 

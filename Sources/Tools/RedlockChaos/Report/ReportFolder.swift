@@ -1,10 +1,11 @@
 import CommandOutput
 import Foundation
+import RedlockCore
 
 /// A folder for reports, which may also have a user's own files.
 ///
 /// A name cannot tell whose a file is: a user may have a `report.html` too. So the harness adds each name to a list in the folder
-/// before it writes the file, and the next run removes only what is listed.
+/// before it writes the file, and removes or replaces only what is listed.
 struct ReportFolder: Sendable {
     static let verdictName = "verdict.json"
     private static let listName = ".redlock-chaos-files"
@@ -15,27 +16,48 @@ struct ReportFolder: Sendable {
 
     /// The system's words for a file error. Foundation's own description is often only an error number.
     static func cause(of error: any Error) -> String {
+        if let failure = error as? ToolFailure { return failure.description }
         let underlying = ((error as? CocoaError)?.underlying ?? error) as NSError
         guard underlying.domain == NSPOSIXErrorDomain else { return error.localizedDescription }
         return String(cString: strerror(Int32(truncatingIfNeeded: underlying.code)))
     }
 
+    /// The error for a folder in which the harness cannot work.
+    func failure(_ error: any Error) -> ToolFailure {
+        ToolFailure("the folder \(Quoting.oneLine(path)) cannot be used: \(Self.cause(of: error)); choose another with --report")
+    }
+
     /// Creates the folder, and removes what earlier runs have written there.
-    func prepare() throws(ToolFailure) {
+    ///
+    /// - Parameter isNeeded: whether the run may write a file of this name. If a user has one, the run must not begin.
+    func prepare(needing isNeeded: (String) -> Bool = { _ in false }) throws(ToolFailure) {
         do {
             try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
             try clear()
+            for name in try FileManager.default.contentsOfDirectory(atPath: path).sorted() where name == Self.listName || isNeeded(name) {
+                try refuseUsersFile(name)
+            }
             try Data().write(to: URL(filePath: file(Self.listName)))
         } catch {
-            throw ToolFailure("the folder \(path) cannot be used: \(ReportFolder.cause(of: error)); choose another with --report")
+            throw failure(error)
         }
     }
 
-    /// Lists a file as the harness's own, and returns its path, at which there is then no file.
-    @discardableResult func claim(_ name: String) -> String {
+    /// Whether the harness has written a file of this name.
+    func has(_ name: String) -> Bool { type(of: name) == .typeRegular && listedNames.contains(name) }
+
+    /// Lists a file as the harness's own, and returns its path, at which there is then no file. Throws if a user's file is there.
+    @discardableResult func claim(_ name: String) throws(ToolFailure) -> String {
+        try refuseUsersFile(name)
         list(name, as: .typeRegular)
         try? removeFile(name)
         return file(name)
+    }
+
+    /// A write would follow a symbolic link, and replace its target.
+    private func refuseUsersFile(_ name: String) throws(ToolFailure) {
+        guard [.typeRegular, .typeSymbolicLink].contains(type(of: name)), !has(name) else { return }
+        throw ToolFailure("it has a file \(name) that the harness has not written")
     }
 
     /// Lists a folder within this one, without creating it.
@@ -46,7 +68,8 @@ struct ReportFolder: Sendable {
 
     /// Writes a whole file, or leaves none.
     func write(_ data: Data, to name: String) throws {
-        do { try data.write(to: URL(filePath: claim(name))) } catch {
+        let path = try claim(name)
+        do { try data.write(to: URL(filePath: path)) } catch {
             try? removeFile(name)
             throw error
         }
@@ -62,8 +85,6 @@ struct ReportFolder: Sendable {
         if list >= 0 { try? FileHandle(fileDescriptor: list, closeOnDealloc: true).write(contentsOf: Data("\(name)\n".utf8)) }
     }
 
-    private func text(of name: String) -> String? { try? String(contentsOfFile: file(name), encoding: .utf8) }
-
     /// Does not follow a symbolic link.
     private func type(of name: String) -> FileAttributeType? {
         (try? FileManager.default.attributesOfItem(atPath: file(name)))?[.type] as? FileAttributeType
@@ -75,7 +96,7 @@ struct ReportFolder: Sendable {
 
     /// Removes what earlier runs have written. A listed folder has a list of its own, and stays if anything else is in it.
     func clear() throws {
-        for name in earlierNames {
+        for name in listedNames {
             try removeFile(name)
             guard type(of: name) == .typeDirectory else { continue }
             try ReportFolder(file(name)).clear()
@@ -84,16 +105,8 @@ struct ReportFolder: Sendable {
         try removeFile(Self.listName)
     }
 
-    private var earlierNames: [String] {
-        guard let list = text(of: Self.listName) else { return unlistedNames }
+    private var listedNames: [String] {
+        let list = (try? String(contentsOfFile: file(Self.listName), encoding: .utf8)) ?? ""
         return list.split(separator: "\n").map(String.init).filter { !$0.hasPrefix(".") && !$0.contains("/") }
-    }
-
-    /// The files that belong to a verdict without a list, as after an upgrade, or in a copy that lacks hidden files.
-    private var unlistedNames: [String] {
-        guard let verdict = text(of: Self.verdictName), verdict.contains(#""command" : "redlock-chaos "#) else { return [] }
-        guard verdict.contains(#""command" : "redlock-chaos test "#) else { return [Self.verdictName, "history.jsonl", "report.html"] }
-        let hasData = verdict.contains(#""verdict" : "broken""#) && !verdict.contains(" --storage ")
-        return [Self.verdictName, Transcript.fileName] + (hasData ? [ServiceStage.dataFileName] : [])
     }
 }

@@ -21,7 +21,7 @@ extension RunReport {
     /// Runs `work`, and leaves exactly one verdict in the plan's folder, however that ends.
     static func conclude(_ plan: RunPlan, screen: RunScreen, _ work: () async throws -> Self) async -> Self {
         let folder = ReportFolder(plan.folder)
-        do { try folder.prepare() } catch { return failure(of: plan, error, screen: screen) }
+        do { try folder.prepare(needing: plan.mayWrite) } catch { return failure(of: plan, error, screen: screen) }
         saveProvisionalVerdict(of: plan, .unknown, reason: "the run has not ended yet, or was killed before it had a verdict")
         var report: Self
         do {
@@ -58,6 +58,16 @@ extension RunReport {
             do { try folder.write(Data(text.utf8), to: name) } catch { failure = failure ?? error }
         }
         return failure
+    }
+}
+
+extension RunPlan {
+    /// Whether the run may write a file of this name directly into its folder.
+    fileprivate func mayWrite(_ name: String) -> Bool {
+        let reports = service == nil ? ["history.jsonl", "report.html"] : [Transcript.fileName, ServiceStage.dataFileName]
+        if name == ReportFolder.verdictName || reports.contains(name) { return true }
+        if failover != nil || service?.failover != nil { return name.wholeMatch(of: /server-\d+\.log/) != nil }
+        return (0..<nodes).contains { name == "node-\($0 + 1).log" }
     }
 }
 

@@ -30,7 +30,7 @@ struct ServiceStage: Sendable {
             try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
             transcript = try Transcript(folder: plan.folder, storage: service.storage)
         } catch {
-            throw ToolFailure("the folder \(plan.folder) cannot be used: \(ReportFolder.cause(of: error)); choose another with --report")
+            throw ReportFolder(plan.folder).failure(error)
         }
         let extra = [ServerMonitor.configuration] + (0..<plan.clients).map { CopyLogin($0).configuration }
         var cluster = try await ChaosCluster.start(plan, log: log, servers: RedisServer.Options(extra: extra, program: service.server))

@@ -16,7 +16,7 @@ final class Transcript: Sendable {
     /// - Parameter storage: the URL whose passwords are masked in the output of programs.
     init(folder: String, storage: StorageURL?) throws {
         self.storage = storage
-        let url = URL(filePath: ReportFolder(folder).claim(Self.fileName))
+        let url = URL(filePath: try ReportFolder(folder).claim(Self.fileName))
         try Data().write(to: url)
         file = try FileHandle(forWritingTo: url)
     }
