@@ -170,6 +170,15 @@ struct ServiceRunTests {
         await storage.stop()
     }
 
+    @Test func `a copy's output stays text, and the harness shows no password`() async throws {
+        let script = #"printf 'a\033[2J\rb\342\200\256\n'; ps -ww -o args= -p $PPID; exit 9"#
+        let (status, output) = try await run(Self.calm, "sh", "-c", script, "redis://:sesame@db")
+        #expect(status == 1 && output.contains(#"a\u{1B}[2J\rb\u{202E}"#), "\(output)")
+        #expect(output.contains("redis://xxx") && !output.contains("sesame"), "\(output)")
+        let misuse = try await ChaosProgram.run("run", "a\nb", "redis://:sesame@db")
+        #expect(misuse.status == 64 && misuse.output.contains("2 unexpected arguments: 2, 3"), "\(misuse)")
+    }
+
     @Test func `a storage that does not answer is named`() async throws {
         let port = try HeldPort()
         let (status, output) = try await run(Self.calm + " --storage postgres://shop:sesame@127.0.0.1:\(port.number)/a", "true")
@@ -200,6 +209,23 @@ struct ServiceRunTests {
         let (status, output) = try await run(Self.calm, "sh", "-c", script)
         #expect(status == 1 && output.contains("copy 1 ended by itself with exit code 70; if that is from `redlock run`"), "\(output)")
         #expect(output.contains("1 2s inherited unset enable=no") && output.contains("--check true -- sh -c '\(script)'"), "\(output)")
+    }
+
+    /// The first script hides the refusal, and the second crashes because of it.
+    @Test(arguments: [
+        #""$0" run a -- "$0" run nightly --node "$1" --at-least 1h -- true >/dev/null 2>&1; sleep 0.2"#,
+        #"REDLOCK_NODES=$1 exec "$2""#,
+    ])
+    func `a copy cannot lock on another server, and the verdict says so`(script: String) async throws {
+        #if !(Services || Configuration)
+        if script.contains("$2") { return }
+        #endif
+        try await withRedisServer { real in
+            let url = real.url + "?throwaway=true"
+            let (status, output) = try await run(Self.calm + " --timeout 20s", "sh", "-c", script, Self.redlock, url, Self.invoices)
+            #expect(status == 3 && output.contains("unknown: \(real.url) is refused"), "\(output)")
+            #expect(try await real.cli("DBSIZE") == "0")
+        }
     }
 
     @Test func `a run without a lock is unknown`() async throws {

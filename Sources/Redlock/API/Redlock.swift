@@ -45,6 +45,9 @@ public final class Redlock: Sendable {
         configuration: RedlockConfiguration, logger: Logger = Logger(label: "redlock"),
         eventLoopGroup: (any EventLoopGroup)? = nil
     ) throws(RedlockError) {
+        if !ClientEnvironment.current.isInVirtualTime {
+            try HarnessBoundary.refuseOtherNodes(among: configuration.nodes.compactMap { try? $0.endpoint.get() })
+        }
         try self.init(configuration, logger: logger, on: eventLoopGroup, in: .current, isObserved: true)
     }
 

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOPosix
+import Redlock
 import RedlockCore
 import RedlockNodeModel
 import VirtualTime
@@ -72,6 +73,7 @@ final class InProcessNode: @unchecked Sendable {
         if port == 0 {
             port = listener.localAddress?.port ?? 0
             url = "redis://127.0.0.1:\(port)"
+            HarnessBoundary.allow(inProcessPort: port)
         }
         await run { $0.listener = listener }
     }

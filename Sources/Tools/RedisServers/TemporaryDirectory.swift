@@ -1,10 +1,10 @@
 import Foundation
 
 /// A private directory that is deleted when this object is released, and at the latest when this process ends.
-final class TemporaryDirectory: Sendable {
+package final class TemporaryDirectory: Sendable {
     let path: String
 
-    init() throws {
+    package init() throws {
         path = try ProcessGuard.shared.get().newPath()
         try makePrivateDirectory(path)
     }
@@ -12,15 +12,15 @@ final class TemporaryDirectory: Sendable {
     deinit { delete() }
 
     /// The path of a file in this directory.
-    func file(_ name: String) -> String { "\(path)/\(name)" }
+    package func file(_ name: String) -> String { "\(path)/\(name)" }
 
     /// The contents of a file in this directory, or an empty string if the file does not exist.
-    func text(of name: String) -> String {
+    package func text(of name: String) -> String {
         String(decoding: FileManager.default.contents(atPath: file(name)) ?? Data(), as: UTF8.self)
     }
 
     /// Writes a file that only this user can read.
-    func save(_ text: String, as name: String) throws {
+    package func save(_ text: String, as name: String) throws {
         let isSaved = FileManager.default.createFile(
             atPath: file(name), contents: Data(text.utf8), attributes: [.posixPermissions: 0o600])
         guard isSaved else { throw RedisServerError.system(call: "write \(file(name))", code: errno) }

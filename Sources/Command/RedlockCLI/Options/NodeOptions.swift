@@ -101,6 +101,7 @@ struct NodeOptions: ParsableArguments, Sendable {
         let removed = RemovedVariables(in: environment)
         if let warning = LostSettings.warning(about: removed, in: settings, replacesFile: config != nil) { StandardError.log(warning) }
         var deployment = try settings.deployment()
+        do { try HarnessBoundary.refuseOtherNodes(among: deployment.endpoints) } catch { throw ValidationError(error.message) }
         try settings.refuseUserWithoutPassword(in: deployment)
         deployment.commandTemplate = CommandTemplate(
             config: config, nodeCount: node.count, prefix: prefix, maxTTL: maxTtl, failover: failover)

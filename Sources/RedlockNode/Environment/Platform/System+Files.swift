@@ -16,6 +16,14 @@ extension System {
         return FileStamp(ofFile: "\(text.unicodeScalars.first == "/" ? "" : folder)/\(String(first))") != nil
     }
 
+    /// Appends to a file if it can, and never creates one. This blocks on the file system.
+    package static func append(_ text: String, toExistingFile path: String) {
+        let descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
+        guard descriptor >= 0 else { return }
+        _ = write(descriptor, text, text.utf8.count)
+        close(descriptor)
+    }
+
     /// The entries of a directory; nil if `path` is not a readable directory. This blocks on the file system.
     static func names(inDirectory path: String) -> [String]? {
         guard let directory = opendir(path) else { return nil }

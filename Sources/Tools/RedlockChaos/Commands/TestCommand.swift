@@ -20,8 +20,8 @@ struct TestCommand: AsyncParsableCommand {
             A copy that exits with status 0 is restarted. A `redlock run` whose lock was lost or unavailable is restarted too. Any other \
             exit counts as a crash. If a script starts your service, use `exec`, because the harness only sees the script's exit status.
 
-            Don't pass --config or --node to `redlock` in your command. Both override REDLOCK_NODES, so the test would acquire locks \
-            on your real servers.
+            Take the nodes from REDLOCK_NODES, and not from --config or --node. Under the harness, `redlock` and the library refuse all \
+            other nodes, and the verdict is unknown. Other libraries, and programs that clear their environment, aren't stopped.
 
             ENVIRONMENT
             The copies inherit your environment without its REDLOCK_ variables, and receive the following. The check receives the last \

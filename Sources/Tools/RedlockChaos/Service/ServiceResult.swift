@@ -1,4 +1,5 @@
 import CommandOutput
+import Redlock
 import RedlockCore
 import RedlockHistory
 import RedlockNode
@@ -28,6 +29,8 @@ struct ServiceResult: Sendable {
         var dataFile: String?
         /// See `ServiceStorage.outage`.
         var storageOutage: String?
+        /// See `ServiceStage.refusedNode`.
+        var refusedNode: String?
         var wasInterrupted = false
     }
 
@@ -43,6 +46,8 @@ struct ServiceResult: Sendable {
         let (word, reason): (RunResult.Word, String) =
             if let first = violations.first {
                 (.broken, first.evidence.sentence + (seen.storageOutage.map { "; afterwards, \($0)" } ?? ""))
+            } else if let node = seen.refusedNode {
+                (.unknown, HarnessBoundary.refusal(of: node))
             } else if let outage = seen.storageOutage {
                 (.harnessFailure, Self.reason(for: outage, followedBy: log.failures))
             } else if let failure = log.failures.first {
@@ -54,9 +59,11 @@ struct ServiceResult: Sendable {
             } else {
                 (.valid, Self.validReason(plan, seen, faults: log.faults))
             }
+        // What failed after a refusal was not recorded.
+        let passed = seen.refusedNode == nil ? seen.passed : []
         for promise in Promise.allCases {
             let evidence = violations.filter { $0.checker == promise.rawValue }.map(\.evidence)
-            let otherwise: Verdict = seen.passed.contains(promise) ? .valid : .unknown("the run ended before that was decided")
+            let otherwise: Verdict = passed.contains(promise) ? .valid : .unknown("the run ended before that was decided")
             checkers[promise.rawValue] = evidence.isEmpty ? otherwise : .invalid(evidence)
         }
         if let starved { checkers[starved.checker] = .unknown(RunResult.tooBusy) }

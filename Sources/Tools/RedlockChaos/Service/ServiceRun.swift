@@ -62,7 +62,7 @@ struct ServiceRun: Sendable {
         let seen = ServiceResult.Observations(
             passed: passed, grants: watch.grants, mostVotes: watch.mostVotes, longestTTL: watch.longestTTL,
             pausingMaxTTL: pausingMaxTTL, trials: watch.trials, excerpts: stage.transcript.excerpts,
-            dataFile: dataFile, storageOutage: stage.storage.outage, wasInterrupted: Interruption.hasCome)
+            dataFile: dataFile, storageOutage: stage.storage.outage, refusedNode: stage.refusedNode, wasInterrupted: Interruption.hasCome)
         return ServiceResult(plan, log, startedAt: stage.transcript.startedAt, seen: seen)
     }
 
@@ -94,7 +94,7 @@ struct ServiceRun: Sendable {
     }
 
     private var mustEnd: Bool {
-        let hasFailed = stage.copies.hasCrash || !log.failures.isEmpty || stage.storage.outage != nil
+        let hasFailed = stage.copies.hasCrash || !log.failures.isEmpty || stage.storage.outage != nil || stage.refusedNode != nil
         return Interruption.hasCome || hasFailed || stage.watch.longestTTL > plan.longestStoredTTL
     }
 
@@ -269,8 +269,9 @@ struct ServiceRun: Sendable {
         return false
     }
 
-    /// Blames the service, unless its storage has failed it first.
+    /// Blames the service, unless its storage has failed it first, or it was refused a node.
     private func violate(_ promise: ServiceResult.Promise, _ sentence: String, within limit: Duration? = nil) async {
+        guard stage.refusedNode == nil else { return }
         if log.violations.isEmpty, await stage.storage.mayExplainFailure() { return log.fail(sentence) }
         log.violate(promise.rawValue, sentence, within: limit)
         // A violation with a time limit may yet be excused by a busy machine.

@@ -2,6 +2,7 @@ import CommandOutput
 import FaultyLinks
 import Foundation
 import RedisServers
+import Redlock
 import RedlockCore
 import RedlockNode
 
@@ -18,6 +19,10 @@ struct ServiceStage: Sendable {
     let transcript: Transcript
     /// The environment of the check, to which each copy's own variables are added.
     let environment: [String: String]
+    /// Has the file of refusals. It is apart from the report, in which the user's programs work.
+    private let privateFiles: TemporaryDirectory
+
+    private static let refusalsFileName = "refused-nodes"
 
     /// Starts the servers and links. The copies come later.
     init(_ plan: RunPlan, _ service: ServicePlan, log: RunLog) async throws {
@@ -46,8 +51,13 @@ struct ServiceStage: Sendable {
         shared["PATH"] = Program.searchPath
         shared["CHAOS_FOLDER"] = files.absoluteURL.path
         shared["CHAOS_STORAGE"] = storage.url.text
-        let environments = (0..<plan.clients).map { copy in
-            let urls = node.map { [$0.url(for: copy)] } ?? cluster.urls(for: copy)
+        let urlsByCopy = (0..<plan.clients).map { copy in node.map { [$0.url(for: copy)] } ?? cluster.urls(for: copy) }
+        let ownStorage = usersStorage == nil ? [storage.url.text] + (0..<plan.clients).map(storage.url(for:)) : []
+        let ownServers = try (urlsByCopy.joined() + ownStorage).map { try NodeEndpoint($0) }
+        privateFiles = try TemporaryDirectory()
+        try privateFiles.save("", as: Self.refusalsFileName)
+        shared.merge(HarnessBoundary.variables(allowing: ownServers, refusals: privateFiles.file(Self.refusalsFileName))) { $1 }
+        let environments = urlsByCopy.enumerated().map { copy, urls in
             var own = shared
             own["CHAOS_PROCESS"] = "\(copy + 1)"
             own["CHAOS_STORAGE"] = storage.url(for: copy)
@@ -66,6 +76,9 @@ struct ServiceStage: Sendable {
         self.storage = storage
         environment = shared
     }
+
+    /// The first node outside the harness on which a copy or the check has tried to lock.
+    var refusedNode: String? { privateFiles.text(of: Self.refusalsFileName).split(separator: "\n").first.map(String.init) }
 
     /// For how long after a fault the rules may keep clients from counting a node's votes.
     var recovery: Duration {
