@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import Foundation
+import RedlockCore
 import RedlockSimulation
 
 struct Explore: AsyncParsableCommand {
@@ -39,7 +40,7 @@ struct Explore: AsyncParsableCommand {
     func validate() throws {
         let names = ExplorerScope.all.map(\.name)
         guard let scope, !names.contains(scope) else { return }
-        throw ValidationError("there is no scope \"\(scope)\"; write one of \(names.joined(separator: ", "))")
+        throw ValidationError("there is no scope \(Quoting.inMessage(scope)); write one of \(names.joined(separator: ", "))")
     }
 
     func run() async throws {

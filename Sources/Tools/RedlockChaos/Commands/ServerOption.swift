@@ -1,5 +1,6 @@
 import ArgumentParser
 import RedisServers
+import RedlockCore
 
 /// The choice of the program that a command's servers run.
 struct ServerOption: ParsableArguments {
@@ -10,7 +11,7 @@ struct ServerOption: ParsableArguments {
 
     func validate() throws {
         if program != RedisServer.Options.defaultProgram, (try? Program(program)) == nil {
-            throw ValidationError("--server \(program) was not found; write the name of a program in PATH, or its path")
+            throw ValidationError("--server \(Quoting.oneLine(program)) was not found; write the name of a program in PATH, or its path")
         }
     }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import CommandOutput
 import Foundation
+import RedlockCore
 import RedlockHistory
 import RedlockSimulation
 
@@ -91,7 +92,7 @@ struct Simulate: AsyncParsableCommand {
 extension Mutant {
     static func named(_ name: String) throws -> Mutant {
         if let mutant = Mutant(rawValue: name) { return mutant }
-        throw ValidationError("there is no mutant \"\(name)\"; write one of \(allCases.map(\.rawValue).joined(separator: ", "))")
+        throw ValidationError("there is no mutant \(Quoting.inMessage(name)); write one of \(allCases.map(\.rawValue).joined(separator: ", "))")
     }
 }
 

@@ -1,5 +1,6 @@
 import CommandOutput
 import RedisServers
+import RedlockCore
 import RedlockHistory
 import RedlockSimulation
 
@@ -70,7 +71,7 @@ struct FaultKind: Sendable {
         for word in text.split(separator: ",").map(String.init) {
             guard let group = groups[word] ?? singles.first(where: { $0.name == word }).map({ [$0] }) else {
                 let names = groups.keys.sorted() + singles.map(\.name)
-                throw ToolFailure("there is no fault \"\(word)\"; write one of \(names.joined(separator: ", "))")
+                throw ToolFailure("there is no fault \(Quoting.inMessage(word)); write one of \(names.joined(separator: ", "))")
             }
             chosen += group.filter { one in !chosen.contains { $0.name == one.name } }
         }

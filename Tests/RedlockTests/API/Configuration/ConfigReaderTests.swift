@@ -92,7 +92,7 @@ import Testing
             (["nodes": list("redis://a"), "password-file": "/p"], "password-file is"),
             (["nodes": list("redis://a"), "tls.ca": "/c"], "has no TLS"),
             (["nodes": list("redis://a"), "max-ttl": 60], "max-ttl in the configuration cannot be used: write a number and a unit"),
-            (["nodes": list("redis://a"), "lanes": list("1", "2")], "lanes is \"1,2\""),
+            (["nodes": list("redis://a"), "lanes": list("1", "2")], "lanes in the configuration cannot be used"),
             (["nodes": list("redis://a"), "prefix": "lo\rcks:"], "it has a control character in it; remove that"),
             (["nodes": list("redis://a"), "prefix": "shop:  # as in the service"], "prefix in the configuration has a comment"),
             (["nodes": list("redis://a"), "user": "u # ours", "password": "p"], "user in the configuration has a comment"),
