@@ -248,7 +248,8 @@ package struct NodeServer {
 
     private static func key(_ name: String) -> NodeKey {
         let prefix = "\(LockKey.fencePrefix)"
-        return name.utf8.starts(with: prefix.utf8) ? .fence(LockKey(String(name.unicodeScalars.dropFirst(prefix.count)))) : .lock(LockKey(name))
+        return name.utf8.starts(with: prefix.utf8)
+            ? .fence(LockKey(String(name.unicodeScalars.dropFirst(prefix.count)))) : .lock(LockKey(name))
     }
 
     private mutating func exists(_ name: String, at now: Instant) -> Bool {

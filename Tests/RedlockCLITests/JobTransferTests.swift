@@ -130,7 +130,7 @@ extension EndToEnd {
                     ]
                     for loss in losses {
                         #expect(try await importSample([server.url]).status == 0)
-                        try await server.obey(loss)
+                        try await server.perform(loss)
                         #expect(try await export(over: sample) == 75, "\(loss)")
                     }
                     #expect(try await importSample([server.url]).status == 0)

@@ -95,7 +95,7 @@ extension EndToEnd {
             }
         }
 
-        @Test(arguments: ["o'neil[eu]:", #"say "x"\`é:"#])
+        @Test(arguments: ["o'neil[eu]:", #"say "x"\`é:"#, "a \u{301}b\u{D4E} c:"])
         func `the doctor's ACL line grants the keys under the prefix`(prefix: String) async throws {
             try await withRedisServer { server in
                 try await server.perform("ACL", "SETUSER", "o'app", "on", ">secret", "+@all", "&*", "~other:*")
@@ -105,6 +105,17 @@ extension EndToEnd {
                 try await send(#require(report.output.firstMatch(of: /`(ACL SETUSER [^`]*)`/), "\(report)").1, to: server)
                 let run = try await program("run", "orders", "--wait", "10s", "--", "true")
                 #expect(run.status == 0, "\(run)")
+            }
+        }
+
+        @Test func `names that Swift finds equal, or that end in a prefix mark, stay what they are`() async throws {
+            try await withRedisServer { server in
+                let program = Program(trusting: [server.url])
+                let run = try await program("run", "\u{E9}", "e\u{301}", "--once-per=1h", "--", "false")
+                #expect(run.status == 1, "\(run)")
+                #expect(try await program("jobs", "--json")["counts.problems"] == 2)
+                #expect(try await program("doctor", "--json").output.ranges(of: "\"é ").count == 2)
+                #expect(try await program("run", "a\u{D4E}", "--permits=1", "--", "printenv", "REDLOCK_SLOT").output == "0\n")
             }
         }
 

@@ -34,6 +34,8 @@ struct UsageTests {
             (["jobs", "--node", node, "--run-now"], "write its name"),
             (["jobs", "--node", node, "x", "--repair", "--retire"], "exclude each other"),
             (["run", "--node", node, "x", "--once-per", "5m", "--at-least", "4m", "--", "ls"], "leave one of them out"),
+            (["run", "ignore", "--on-lost", "s3cr3t"], "Argument 4 is invalid for '--on-lost"),
+            (["run", "ignore", "--on-lost", "x"], "'ignore'"),
             (["bogus"], "bogus"),
             (["runn", "j", "--", "true"], "did you mean run?"),
         ])

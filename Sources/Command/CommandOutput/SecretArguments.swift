@@ -30,16 +30,19 @@ package enum SecretArguments {
     ///
     /// - Parameter arguments: all arguments, beginning with the program's name.
     package static func removed(from message: String, arguments: [String]) -> String {
-        var shown = message
+        // An argument may equal one of the choices that the message offers.
+        let end = message.firstRange(of: "'. Please provide one of ")?.upperBound ?? message.endIndex
+        var shown = String(message[..<end])
+        let isSubcommand = arguments.dropFirst().first?.wholeMatch(of: /[a-z]{1,12}/) != nil
         // The parser quotes each argument that it repeats.
-        for (index, argument) in arguments.enumerated().dropFirst() where shown.utf8.contains(UInt8(ascii: "'")) {
+        for (index, argument) in arguments.enumerated().dropFirst(isSubcommand ? 2 : 1) where shown.utf8.contains(UInt8(ascii: "'")) {
             let value = argument.unicodeScalars.split(separator: "=", maxSplits: 1).last.map { String($0) } ?? ""
             for text in [argument, value] where mustBeHidden(text) {
                 shown = shown.replacingBytes(of: "The value '\(text)'", with: "Argument \(index)")
                     .replacingBytes(of: "'\(text)'", with: "\(index)")
             }
         }
-        return shown.replacing(#/, but \d+ was specified/#, with: "")
+        return shown.replacing(#/, but \d+ was specified/#, with: "") + message[end...]
     }
 
     /// Whether an argument cannot be printed, or is long enough to be a secret and does not look like the name of an option.

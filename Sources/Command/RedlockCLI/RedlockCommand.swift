@@ -94,7 +94,8 @@ struct RedlockCommand: AsyncParsableCommand {
         // A request for help or the version is not a failure, and goes to standard output.
         let isRequest = exitCode(for: error) == .success
         if isRequest, !mayHaveDashedName { exit(withError: error) }
-        let message = isRequest ? "there is no such option" : SecretArguments.removed(from: message(for: error), arguments: RawArguments.text)
+        let message =
+            isRequest ? "there is no such option" : SecretArguments.removed(from: message(for: error), arguments: RawArguments.text)
         for line in message.split(separator: "\n") { StandardError.log(String(line)) }
         if mayHaveDashedName { StandardError.log("if a name begins with -, write it last, after --") }
         if isRequest { Foundation.exit(ExitStatus.usage) }

@@ -145,7 +145,8 @@ final class TLSContext: Sendable {
             }
             guard System.isEvidentPath(file) else {
                 throw NodeFault(
-                    .tls, "cannot be used over TLS: the TLS setting \(spelling.option(setting)) names no file; write the path of a PEM file")
+                    .tls, "cannot be used over TLS: the TLS setting \(spelling.option(setting)) names no file; write the path of a PEM file"
+                )
             }
             let otherKind = setting == "key" ? ", or is no RSA, ECDSA or Ed25519 key" : ""
             throw NodeFault(.tls, "cannot be used over TLS: \(file) is missing, unreadable or not PEM\(otherKind)")

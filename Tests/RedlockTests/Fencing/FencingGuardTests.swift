@@ -3,6 +3,12 @@ import TestSupport
 import Testing
 
 @Suite(.takesTurns, .timeLimit(.minutes(1))) struct FencingGuardTests {
+    @Test func `two spellings of a name are two resources, as they are two locks`() throws {
+        let guardian = FencingGuard()
+        try guardian.write("\u{E9}", fencingToken: UInt64(7)) {}
+        try guardian.write("e\u{301}", fencingToken: UInt64(5)) {}
+    }
+
     @Test func `a holder may write any number of times, an earlier one never again`() throws {
         let guardian = FencingGuard()
         var writes: [UInt64] = []

@@ -30,6 +30,15 @@ import Testing
         #expect([stale[0].resource, error.resource, error.message, report.reason].allSatisfy { $0 == Self.forged })
     }
 
+    @Test func `in the description of a lease, and in the message about its lock`() async throws {
+        try await withClient(nodes: 1) { _, redlock in
+            let lease = try await redlock.acquire(Self.forged)
+            #expect("\(lease)".hasPrefix("Lease(\(Self.escaped), "))
+            #expect(ErrorWording("\(.lockName)").text(about: Self.forged) == "\"\(Self.escaped)\"")
+            await lease.release()
+        }
+    }
+
     @Test func `in the message of a fencing guard`() async throws {
         let guardian = FencingGuard()
         func writeAtOnce() throws { try guardian.write(Self.forged, fencingToken: UInt64(1)) {} }

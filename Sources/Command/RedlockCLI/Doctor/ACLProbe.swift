@@ -88,7 +88,8 @@ struct ACLProbe: Sendable {
         // Redis allows no space in an ACL rule, even in quotes, so the pattern matches it with a wildcard.
         func keys(_ beginning: StaticString = "") -> String {
             let pattern = "\(beginning)\(prefix)".asPattern.replacingBytes(of: " ", with: "?")
-            return "~\(voter.map { pattern.replacingBytes(of: $0.firstTag, with: ClusterVoter.tagPattern, maxReplacements: 1) } ?? pattern)*"
+            return
+                "~\(voter.map { pattern.replacingBytes(of: $0.firstTag, with: ClusterVoter.tagPattern, maxReplacements: 1) } ?? pattern)*"
         }
         let patterns = [
             name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.waitQueuePrefix),

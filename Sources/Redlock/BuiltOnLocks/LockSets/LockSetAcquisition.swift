@@ -108,7 +108,9 @@ struct LockSetAcquisition {
         } catch {
             await rollBack(requests.indices, awaitingConfirmation: error.code != .unreachable && error.code != .cancelled)
             runtime.recordEnd(of: call.startedAt, error, wasTaken: wasRefused || error.code == .contended)
-            guard error.code == .contended, let request = requests.first(where: { $0.resource.hasSameBytes(as: error.resource) }) else { throw error }
+            guard error.code == .contended, let request = requests.first(where: { $0.resource.hasSameBytes(as: error.resource) }) else {
+                throw error
+            }
             if waitsForHolders { throw acquirer.nesting.explainNesting(error, request) }
             acquirer.nesting.warnIfRefusedByOwnLock(request, isPartOfSet: true)
             throw error

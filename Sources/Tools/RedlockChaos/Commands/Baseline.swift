@@ -34,7 +34,8 @@ struct Baseline: AsyncParsableCommand {
     func validate() throws {
         if all && !names.isEmpty { throw ValidationError("write names of recipes or --all, not both") }
         for name in names where !Recipe.all.contains(where: { $0.name == name }) {
-            throw ValidationError("there is no recipe \(Quoting.inMessage(name)); write one of \(Recipe.all.map { $0.name }.joined(separator: ", "))")
+            throw ValidationError(
+                "there is no recipe \(Quoting.inMessage(name)); write one of \(Recipe.all.map { $0.name }.joined(separator: ", "))")
         }
     }
 

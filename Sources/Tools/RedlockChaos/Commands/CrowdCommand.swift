@@ -69,7 +69,8 @@ struct CrowdCommand: AsyncParsableCommand {
         }
         if oneProcess, command != nil { throw ValidationError("write --one-process or --command, not both") }
         if !oneProcess, !FileManager.default.isExecutableFile(atPath: program) {
-            throw ValidationError("there is no command \(Quoting.oneLine(program)); run swift build --product redlock, or write --command PATH")
+            throw ValidationError(
+                "there is no command \(Quoting.oneLine(program)); run swift build --product redlock, or write --command PATH")
         }
     }
 

@@ -103,7 +103,7 @@ struct FailoverCommand: AsyncParsableCommand {
         try faults?.split(separator: ",", omittingEmptySubsequences: false).map { name in
             if let fault = FailoverFault(rawValue: String(name)), fault.applies(to: kind) { return fault }
             let names = FailoverFault.allCases.filter { $0.applies(to: kind) }.map(\.rawValue).joined(separator: ", ")
-            throw ValidationError("--kind \(kind.rawValue) has no fault \(Quoting.inMessage(name)); write some of \(names)")
+            throw ValidationError("--kind \(kind.rawValue) has no fault \(Quoting.inMessage(String(name))); write some of \(names)")
         }
     }
 }

@@ -92,7 +92,8 @@ struct Simulate: AsyncParsableCommand {
 extension Mutant {
     static func named(_ name: String) throws -> Mutant {
         if let mutant = Mutant(rawValue: name) { return mutant }
-        throw ValidationError("there is no mutant \(Quoting.inMessage(name)); write one of \(allCases.map(\.rawValue).joined(separator: ", "))")
+        throw ValidationError(
+            "there is no mutant \(Quoting.inMessage(name)); write one of \(allCases.map(\.rawValue).joined(separator: ", "))")
     }
 }
 

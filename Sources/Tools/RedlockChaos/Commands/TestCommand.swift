@@ -172,7 +172,8 @@ struct TestCommand: AsyncParsableCommand {
         if nemesis == "none" { return [] }
         let names = nemesis.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         if let name = names.first(where: { !known.contains($0) }) {
-            throw ValidationError("there is no fault \(Quoting.inMessage(name)); write all, none, or some of \(known.joined(separator: ", "))")
+            throw ValidationError(
+                "there is no fault \(Quoting.inMessage(name)); write all, none, or some of \(known.joined(separator: ", "))")
         }
         return names
     }

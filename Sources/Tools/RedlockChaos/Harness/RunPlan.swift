@@ -69,7 +69,9 @@ struct RunPlan: Sendable {
             if let failover { return try await FailoverRun.run(self, failover, screen: screen) }
             return try await ChaosRun.run(self, screen: screen)
         }
-        if result.word != .valid, ReportFolder(folder).has(ReportFolder.verdictName) { screen.say("the reports stay in \(Quoting.oneLine(folder))") }
+        if result.word != .valid, ReportFolder(folder).has(ReportFolder.verdictName) {
+            screen.say("the reports stay in \(Quoting.oneLine(folder))")
+        }
         return result
     }
 }

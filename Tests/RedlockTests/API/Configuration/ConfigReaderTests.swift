@@ -27,6 +27,19 @@ import Testing
         #expect(sentinel.credentials == .init(user: "u", password: "s3cret") && sentinel.tls?.caFile == "/ca.pem")
     }
 
+    @Test func `no error repeats a secret that is in the wrong setting`() {
+        let files = ["tls.ca", "tls.cert", "tls.min-version", "nodes"]
+        for name in Setting.all.filter({ !$0.isText }).map(\.name) + files {
+            var variables = [
+                "REDLOCK_NODES": "rediss://127.0.0.1:1?insecure=true", "REDLOCK_TLS_CERT": "s3cret", "REDLOCK_TLS_KEY": "s3cret",
+            ]
+            variables[Setting.variable(name)] = "s3cret"
+            let reader = ConfigReader(provider: EnvironmentVariablesProvider(environmentVariables: variables)).scoped(to: "redlock")
+            let error = #expect(throws: RedlockError.self) { try Redlock(configuration: RedlockConfiguration(configReader: reader)) }
+            #expect(error?.debugDescription.contains("s3cret") == false, "\(name)")
+        }
+    }
+
     @Test func `the variables are those of the command`() throws {
         var variables = [
             "REDLOCK_NODES": "rediss://a, rediss://own:login@b\nrediss://c", "REDLOCK_USER": "locks", "REDLOCK_PASSWORD": "s3cret",
