@@ -213,7 +213,7 @@ struct ServiceRunTests {
 
     /// The first script hides the refusal, and the second crashes because of it.
     @Test(arguments: [
-        #""$0" run a -- "$0" run nightly --node "$1" --at-least 1h -- true >/dev/null 2>&1; sleep 0.2"#,
+        #""$0" run a -- "$0" run nightly --node "$1" --max-ttl 2s --at-least 1h -- true >/dev/null 2>&1; sleep 0.2"#,
         #"REDLOCK_NODES=$1 exec "$2""#,
     ])
     func `a copy cannot lock on another server, and the verdict says so`(script: String) async throws {

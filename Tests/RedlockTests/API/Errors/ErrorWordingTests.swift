@@ -13,7 +13,7 @@ import Testing
     @Test func `a wording fits any lock, and all locks`() {
         let start: ErrorWording = "\(.lockName) waits for \(2) nodes"
         let wording = start + "; \(.lockName) is free"
-        #expect(wording.text(about: "a\n1") == "\"a 1\" waits for 2 nodes; \"a 1\" is free")
+        #expect(wording.text(about: "a\n1") == #""a\n1" waits for 2 nodes; "a\n1" is free"#)
         #expect(wording.text(about: nil) == "anything waits for 2 nodes; anything is free")
     }
 
