@@ -96,6 +96,7 @@ extension Operation.What {
             put("deleted", ("node", Int64(node)), ("token", Int64(bitPattern: token)), ("by", Int64(bitPattern: by)))
         case .takenAway(let node, let token): put("takenAway", ("node", Int64(node)), ("token", Int64(bitPattern: token)))
         case .left(let node, let token): put("left", ("node", Int64(node)), ("token", Int64(bitPattern: token)))
+        case .abandonsReplies(let node): put("abandonsReplies", ("node", Int64(node)))
         case .note(let text): put("note", "text", text)
         case .outside(let assumption): put("outside", "assumption", assumption.rawValue)
         case .quiet(let within): put("quiet", ("cleanWithin", within.count))
@@ -130,7 +131,8 @@ extension Operation.What {
     fileprivate static let plain = Dictionary(
         uniqueKeysWithValues: [
             Self.unknown, .mustStop, .lost, .released, .keepsItself, .shares, .entered, .acted, .wrote, .turnedAway, .died, .paused,
-            .resumed, .shutsDown, .hangs, .majorityServes, .reportsOutage, .reportsReady, .flushed, .succeeded, .foundGone, .keysMayVanish,
+            .resumed, .shutsDown, .hangs, .majorityServes, .reportsOutage, .reportsReady, .flushed, .keysSearched, .isFreeAfterRefusal,
+            .stallBegins, .stallEnds, .failoversAreLossless, .allAskAtOnce, .succeeded, .foundGone, .keysMayVanish,
         ].map { ("\($0)", $0) })
 }
 
@@ -189,6 +191,7 @@ extension Operation: Decodable {
         case "deleted": what = .deleted(node: try node(), token: try token(), by: try token(.by))
         case "takenAway": what = .takenAway(node: try node(), token: try token())
         case "left": what = .left(node: try node(), token: try token())
+        case "abandonsReplies": what = .abandonsReplies(of: try node())
         case "note": what = .note(try text(.text))
         case "outside":
             guard let assumption = Assumption(rawValue: try text(.assumption)) else { throw wrong("such assumption") }

@@ -108,14 +108,27 @@ package struct Operation: Hashable, Sendable {
         case keysMayVanish
         /// The key was still there at the end of the run, or when its release must have arrived.
         case left(node: Int, token: UInt64)
+        /// All locks had been released, and from here on every node was asked for its keys. Each key that stayed is recorded as `left`.
+        case keysSearched
+        /// The operation's process has replaced its connection to a node, although replies were on their way.
+        case abandonsReplies(of: Int)
+        /// Servers have refused commands during this call. From now on they serve, and nobody else holds or wants its lock.
+        case isFreeAfterRefusal
 
         // The world.
         /// The settings of the run. A history that has them also tells every impairment of a node.
         case configured(RunSettings)
         /// A fault affects the node until then: for the operation's process, or for all processes if that is `world`.
         case impaired(node: Int, until: Instant, Impairment)
-        /// A fault began, or something else worth a line in the timeline.
+        /// A fault began, or something else worth a line in the timeline. Checkers ignore the text.
         case note(String)
+        /// The servers of a busy lock stall, until `stallEnds`.
+        case stallBegins
+        case stallEnds
+        /// No failover of the run loses a write.
+        case failoversAreLossless
+        /// All clients ask for the same lock at the same moments.
+        case allAskAtOnce
         /// The run went beyond what Redlock promises anything for.
         case outside(Assumption)
         /// A majority of the nodes serves during the whole run. Released keys must be gone within `cleanWithin`.

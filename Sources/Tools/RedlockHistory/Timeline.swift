@@ -72,6 +72,13 @@ extension Operation.What {
         case .impaired(let node, let until, let impairment):
             "— node \(node) is \(impairment.rawValue) until \(until == .distantFuture ? "the end" : until.text)"
         case .note(let text): "— \(text)"
+        case .failoversAreLossless: "— all failovers lose nothing"
+        case .keysSearched: "— the nodes were searched for leftover keys"
+        case .isFreeAfterRefusal: "— the refusal is over, and the lock is free"
+        case .stallBegins: "— the servers of a busy lock stall"
+        case .stallEnds: "— the stall is over"
+        case .allAskAtOnce: "— all clients ask at once"
+        case .abandonsReplies(let node): "— replaces its connection to node \(node) before the replies arrive"
         case .outside(let assumption): "— outside the model: \(assumption.sentence)"
         case .quiet, .majorityServes: "— a majority serves all the time"
         case .healed: "— healed: nothing fails from here on"

@@ -201,6 +201,8 @@ extension Operation.What {
     fileprivate var faultText: String? {
         switch self {
         case .note(let text): text
+        case .stallBegins: "the servers of a busy lock stall"
+        case .stallEnds: "the stall is over"
         case .healed: "healed: nothing fails from here on"
         case .outside(let assumption): "outside the model: \(assumption.sentence)"
         default: nil

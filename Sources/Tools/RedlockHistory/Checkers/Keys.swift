@@ -91,11 +91,6 @@ extension Checker {
     }
 }
 
-extension Operation.What {
-    /// All locks had been released, and from here on every node was asked for its keys. Each key that stayed is recorded as `left`.
-    package static let keysSearched = Operation.What.note("the nodes were searched for leftover keys")
-}
-
 /// The key of a token on one node.
 struct StoredKey: Hashable {
     let node: Int

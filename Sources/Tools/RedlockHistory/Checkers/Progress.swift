@@ -118,7 +118,3 @@ extension Checker {
         }
     }
 }
-
-extension Operation.What {
-    package static let failoversAreLossless = Operation.What.note("all failovers lose nothing")
-}

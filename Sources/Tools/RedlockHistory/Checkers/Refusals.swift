@@ -25,8 +25,3 @@ extension Checker {
         }
     }
 }
-
-extension Operation.What {
-    /// Servers have refused commands during this call. From now on they serve, and nobody else holds or wants its lock.
-    package static let isFreeAfterRefusal = Operation.What.note("the refusal is over, and the lock is free")
-}

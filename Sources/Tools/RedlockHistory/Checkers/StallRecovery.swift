@@ -37,8 +37,3 @@ extension Checker {
         if let fault = recovery.fault { search.found(fault, at: end) }
     }
 }
-
-extension Operation.What {
-    package static let stallBegins = Operation.What.note("the servers of a busy lock stall")
-    package static let stallEnds = Operation.What.note("the stall is over")
-}

@@ -152,18 +152,13 @@ private struct KeyLife {
                 guard var life = stored.removeValue(forKey: key) else { continue }
                 life.interval = life.interval.clamped(to: Instant.distantPast...operation.at)
                 deleted.append(life)
-            case .note:
+            case .abandonsReplies(let node):
                 for (key, life) in stored where life.process == operation.process && life.interval.contains(operation.at) {
-                    if operation.what == .abandonsReplies(of: key.node) { stored[key]?.isReplyAbandoned = true }
+                    if key.node == node { stored[key]?.isReplyAbandoned = true }
                 }
             default: break
             }
         }
         return deleted + stored.values
     }
-}
-
-extension Operation.What {
-    /// The operation's process has replaced its connection to a node, although replies were on their way.
-    package static func abandonsReplies(of node: Int) -> Self { .note("replaces its connection to node \(node) before the replies arrive") }
 }

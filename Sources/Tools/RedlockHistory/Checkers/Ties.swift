@@ -32,7 +32,3 @@ extension Checker {
         }
     }
 }
-
-extension Operation.What {
-    package static let allAskAtOnce = Operation.What.note("all clients ask at once")
-}
