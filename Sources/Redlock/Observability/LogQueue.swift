@@ -29,7 +29,7 @@ final class LogQueue: Sendable {
     /// Any of these texts can contain a user's line break, and many handlers print it as it is. So all are escaped here.
     func log(
         _ level: Logger.Level, _ message: Logger.Message, resource: String? = nil, node: NodeEndpoint? = nil,
-        reason: @autoclosure () -> String? = nil
+        reason: @autoclosure () -> String? = nil, file: String = #fileID, function: String = #function, line: UInt = #line
     ) {
         // The handler's level cannot be read here, so debug messages are always queued. They may fill only half the
         // queue.
@@ -41,7 +41,7 @@ final class LogQueue: Sendable {
             // These arguments are evaluated only if the handler wants the level.
             logger.value.log(
                 level: level, "\(Quoting.oneLine(message.description))",
-                metadata: texts.compactMapValues { $0.map { .string(Quoting.oneLine($0)) } })
+                metadata: texts.compactMapValues { $0.map { .string(Quoting.oneLine($0)) } }, file: file, function: function, line: line)
             self.pendingCount.subtract(1, ordering: .releasing)
         }
         if let queue { queue.run(deliver) } else { deliver() }

@@ -27,7 +27,7 @@ private struct JobLogHandler: RecordingLogHandler {
         level: Logger.Level, message: Logger.Message, metadata: Logger.Metadata?, source: String, file: String, function: String, line: UInt
     ) {
         // A lost lease is logged under the job's name too, but does not say that the job has stopped.
-        guard level >= .warning, message.description.contains("job"), let name = metadata?["redlock.resource"] else { return }
+        guard level >= .warning, file.hasSuffix("/JobReporter.swift"), let name = metadata?["redlock.resource"] else { return }
         note(.job("\(name)", .reported(message.description)))
     }
 }
