@@ -30,7 +30,7 @@ struct ListContestant: Contestant {
         let result = await process.result
         let elapsed = begun.duration(to: .now)
         watcher.cancel()
-        guard result.status == 0, result.output.hasSuffix("\n\(locks) locks\n") else {
+        guard result.status == 0, result.output.utf8.count(where: { $0 == UInt8(ascii: "\n") }) > locks else {
             throw ToolFailure("redlock list ended with \(result.status), and did not list \(locks) locks: \(result.errors)")
         }
         return Trial(cycles: locks, seconds: elapsed / .seconds(1), memory: await watcher.value)

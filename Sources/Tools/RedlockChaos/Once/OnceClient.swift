@@ -21,6 +21,8 @@ struct OnceClient: AsyncParsableCommand {
     static let granted = "granted"
     /// The answer that the process prints when another client holds the lock.
     static let contended = "contended"
+    /// What the process prints before the error if too few nodes can vote.
+    static let unreachable = "no quorum"
 
     /// Reads lines with a start time and a lock name from standard input, until the harness closes it. An empty line
     /// ends a round.
@@ -47,7 +49,7 @@ struct OnceClient: AsyncParsableCommand {
                 lease = try await client.tryAcquire(String(words[1]), ttl: .seconds(30), options: .manual)
                 say(lease == nil ? Self.contended : Self.granted)
             } catch {
-                say("\(error)")
+                say((error as? RedlockError)?.code == .unreachable ? "\(Self.unreachable) (\(error))" : "\(error)")
             }
         }
     }

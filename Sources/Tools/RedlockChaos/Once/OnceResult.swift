@@ -27,7 +27,7 @@ struct OnceResult: Encodable {
     mutating func add(_ answers: [String], after elapsed: Duration) {
         let granted = answers.count { $0 == OnceClient.granted }
         let contended = answers.count { $0 == OnceClient.contended }
-        let silent = answers.count { $0.contains("unreachable") }
+        let silent = answers.count { $0.hasPrefix(OnceClient.unreachable) }
         switch granted {
         case 0:
             nobody += 1
