@@ -55,7 +55,7 @@ extension WitnessReport {
         }
         if text.hasPrefix("NOPERM") {
             return NodeFault(
-                .denied, "does not let this user read the Cluster's layout (\(NodeFault.safe(text))); grant +cluster|nodes +cluster|slots")
+                denial: "does not let this user read the Cluster's layout (\(NodeFault.safe(text))); grant +cluster|nodes +cluster|slots")
         }
         return NodeFault(errorReply: text, of: spelling)
     }

@@ -60,8 +60,7 @@ extension WitnessReport {
         }
         if text.hasPrefix("NOPERM") {
             return NodeFault(
-                .denied,
-                "does not let this user ask for the primary (\(shown)); "
+                denial: "does not let this user ask for the primary (\(shown)); "
                     + "grant +sentinel|master +sentinel|myid +sentinel|get-master-addr-by-name")
         }
         return NodeFault(errorReply: text, of: spelling)

@@ -50,6 +50,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case noTLSReply
         /// The server's password is missing or wrong.
         case login
+        /// The user lacks an ACL permission.
+        case permission
         case protectedMode
         /// The server has `maxclients` connections.
         case clientLimit
@@ -57,6 +59,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case tooFewReplicas
         /// The server does not know a command, because of `rename-command`.
         case renamedCommand
+        /// A reply has exceeded the limits of `ReplyTape`.
+        case longReply
     }
 
     /// - Parameter symptoms: nil if the fault is silence, or if `detail` has no shorter form.
@@ -68,6 +72,9 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         self.causes = isSilence ? causes.union([.silence]) : causes
         self.symptoms = symptoms ?? [isSilence ? .silent : Symptom(detail, remedy: includesRemedy ? .included : .diagnose)]
     }
+
+    /// The fault of a server that denies this user an ACL permission.
+    package init(denial detail: String) { self.init(.denied, detail, causes: [.permission]) }
 
     /// Returns a copy of this fault with a new `detail`, and with the same kind, causes and symptoms.
     package func reworded(_ detail: String) -> NodeFault { NodeFault(kind, detail, causes: causes, symptoms: symptoms) }
@@ -177,7 +184,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             self.init(.denied, "requires a password (\(shown)); \(spelling.addPassword)", causes: [.login], symptoms: [symptom])
         case "WRONGPASS": self.init(refusedLogin: text, of: spelling)
         case _ where Self.indicatesDenial(text):
-            self.init(.denied, "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
+            self.init(denial: "does not allow this user a command that locks need (\(shown)); `redlock doctor` prints the missing rights")
         case "DENIED":
             let remedy = "unless that locks other programs out, give its default user a password (requirepass)"
             let login = spelling.isOneOfSeveral ? ", and \(spelling.addPassword)" : ""

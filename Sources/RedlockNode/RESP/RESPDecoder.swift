@@ -29,7 +29,7 @@ final class RESPDecoder {
         }
         guard status == REDIS_OK else { throw parseFault() }
         guard reader.pointee.len &- reader.pointee.pos <= ReplyTape.byteLimit else {
-            throw NodeFault(.protocolViolation, "sent a reply of more than \(ReplyTape.byteLimit >> 20) MiB")
+            throw NodeFault(.protocolViolation, "sent a reply of more than \(ReplyTape.byteLimit >> 20) MiB", causes: [.longReply])
         }
     }
 
@@ -47,7 +47,7 @@ final class RESPDecoder {
     private func parseFault() -> NodeFault {
         if tape.hasRESP3 { return NodeFault(.protocolViolation, "sent bytes that are not RESP2, but a type of RESP3") }
         if reader.pointee.err == REDIS_ERR_OOM {
-            return NodeFault(.protocolViolation, "sent a reply larger than any that was asked for")
+            return NodeFault(.protocolViolation, "sent a reply larger than any that was asked for", causes: [.longReply])
         }
         let text = withUnsafeBytes(of: reader.pointee.errstr) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
         return NodeFault(.protocolViolation, "sent bytes that are not RESP (\(NodeFault.safe(text)))")
