@@ -198,16 +198,16 @@ struct Handshake {
         case .authenticate: NodeFault(refusedLogin: text, of: spelling)
         // Valkey 9.1 can limit a user to some databases.
         case .select(let database) where lacksPermission && text.contains("to access database"):
-            NodeFault(.denied, "does not let this user access database \(database) (\(shown)); add \(database) to the user's list db=…")
+            NodeFault(denial: "does not let this user access database \(database) (\(shown)); add \(database) to the user's list db=…")
         case .select(let database) where lacksPermission:
-            NodeFault(.denied, "does not let this user select database \(database) (\(shown)); grant the user +select")
+            NodeFault(denial: "does not let this user select database \(database) (\(shown)); grant the user +select")
         case .select(let database): NodeFault(.denied, "has no database \(database) (\(shown))")
         case .info where lacksPermission, .serverInfo where lacksPermission:
-            NodeFault(.denied, "does not answer INFO (\(shown)); grant the user +info")
+            NodeFault(denial: "does not answer INFO (\(shown)); grant the user +info")
         case .loadScript where lacksPermission && kind == .observing:
-            NodeFault(.denied, "does not let this user load scripts (\(shown)); grant the user +script|load\(alternative)")
+            NodeFault(denial: "does not let this user load scripts (\(shown)); grant the user +script|load\(alternative)")
         case .loadScript where lacksPermission:
-            NodeFault(.denied, "does not let this user run scripts (\(shown)); grant the user +@scripting\(alternative)")
+            NodeFault(denial: "does not let this user run scripts (\(shown)); grant the user +@scripting\(alternative)")
         case .loadScript where text.hasPrefix("ERR unknown command"):
             NodeFault(
                 .denied, "knows no scripts (\(shown)); remove the rename-command for SCRIPT, EVAL and EVALSHA in its configuration",
