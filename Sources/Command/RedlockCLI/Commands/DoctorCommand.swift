@@ -163,8 +163,7 @@ struct DoctorReport: Report {
             let alike = unknown.filter { $0.detail == first.detail }
             let title = alike.count == 1 ? first.title : "\(alike.count) checks"
             let names = alike.count == 1 ? "" : " (\(alike.map(\.title).joined(separator: ", ")))"
-            let cause = String(first.detail.trimmingPrefix("not known: "))
-            let lines = wrapped(cause + names, width: width, after: "unknown".padded(to: 9) + title.padded(to: 13))
+            let lines = wrapped((first.doubt ?? "") + names, width: width, after: "unknown".padded(to: 9) + title.padded(to: 13))
             return lines + (explains ? alike.flatMap { wrapped($0.why, width: width, after: "         why   ") } : [])
         }
     }

@@ -37,7 +37,7 @@ extension Diagnosis {
         }
         let survey = failover.witnesses
         guard let named = survey.primary else {
-            return Finding.unknown(.failover, "not known: no majority of its \(settings.witnessNoun) names one primary")
+            return Finding.unknown(.failover, doubt: "no majority of its \(settings.witnessNoun) names one primary")
         }
         // Of the addresses that a Cluster has for a server, a client uses one that it can reach.
         let primary = failover.status?.failover?.location.address ?? named.addresses[0]
@@ -64,7 +64,7 @@ extension Diagnosis {
         guard server.replicas == 0 else {
             return Finding.unknown(
                 .failover,
-                "not known: replicas are not examined; check that each has maxmemory-policy noeviction, and the primary's users and time",
+                doubt: "replicas are not examined; check that each has maxmemory-policy noeviction, and the primary's users and time",
                 why: "Settings and users are not replicated, so after a failover those of the replica apply.")
         }
         return Finding(
@@ -95,7 +95,7 @@ extension Diagnosis {
         return Finding(
             .failover, .warning, "\(setting) is yes, so \(effect), and \(exposed) of them \(exposed == 1 ? "has" : "have") no replica",
             "give each shard a replica; or, if the Cluster's other users can work with a part of their keys, "
-                + Self.configRemedy("\(setting) no"),
+                + node.configRemedy("\(setting) no"),
             why: why)
     }
 
@@ -144,7 +144,7 @@ extension Diagnosis {
         guard (1..<least).contains(seconds) else { return nil }
         return Finding(
             .failover, .error, "repl-backlog-ttl is \(seconds); it must be 0, or \(least) or more",
-            Self.configRemedy("repl-backlog-ttl 3600"),
+            node.configRemedy("repl-backlog-ttl 3600"),
             why: "Risk: two clients can hold the same lock, because the server soon forgets that it was promoted.")
     }
 }

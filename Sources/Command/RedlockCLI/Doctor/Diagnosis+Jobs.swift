@@ -11,7 +11,7 @@ extension Diagnosis {
         }
         let isKnown = jobs.allSatisfy { $0.doubt == nil }
         let summary = "\(isKnown ? "no problem" : "no known problem") with the \(jobs.count) that were found; `redlock jobs` shows all"
-        return ok(.jobs, summary, isKnown: isKnown, unless: problems) + jobPersistence
+        return ok(.jobs, summary, doubt: isKnown ? nil : summary, unless: problems) + jobPersistence
     }
 
     private var jobPersistence: [Finding] {
@@ -21,7 +21,7 @@ extension Diagnosis {
             case true?: return nil
             case false?:
                 return .note(.jobs, JobPersistence.risk, JobPersistence.remedy, why: "Only an append-only file keeps the latest run.")
-            case nil: return .unknown(.jobs, "not known: whether a restart keeps the jobs, because INFO lacks aof_enabled")
+            case nil: return .unknown(.jobs, doubt: "whether a restart keeps the jobs, because INFO lacks aof_enabled")
             }
         }
     }

@@ -15,7 +15,7 @@ extension Diagnosis {
             return Finding(.persistence, .warning, "is a throwaway server, and \(warning.risk)", warning.remedy)
         }
         guard risks.isEmpty else { return risks }
-        guard isQuarantineOn else { return ok(.persistence, "not known", isKnown: false) }
+        guard isQuarantineOn else { return conclude(.unknown(.persistence, "not known")) }
         return [Finding(.persistence, .ok, "restarted nodes wait before they vote, so they need not save locks")]
     }
 
@@ -38,13 +38,13 @@ extension Diagnosis {
     private var unexaminedFiles: [Finding] {
         nodeFindings { node in
             guard node.server?.keepsAppendOnlyFile == true, let doubt = node.doubtAboutRestart else { return nil }
-            return .unknown(.persistence, "not known: whether a restart keeps jobs and fences, because a node \(doubt)")
+            return .unknown(.persistence, doubt: "whether a restart keeps jobs and fences, because a node \(doubt)")
         }
     }
 
     private var failedFiles: [Finding] {
-        fileFindings { file in
-            guard file.isWritten == false else { return nil }
+        fileFindings { node in
+            guard node.file.isWritten == false else { return nil }
             return .note(
                 .persistence, "has failed to write or rewrite its append-only file",
                 "before it restarts, export the jobs, repair what its log names, such as a full disk, and run `BGREWRITEAOF`",
@@ -53,20 +53,21 @@ extension Diagnosis {
     }
 
     private var unreplayedFiles: [Finding] {
-        fileFindings { file in
-            guard file.isReplayed == false else { return nil }
+        fileFindings { node in
+            guard node.file.isReplayed == false else { return nil }
             let rules = AppendOnlyFile.defaultUserRules
             return .note(
                 .persistence, "can lose jobs and the data of a fencing guard in a restart, because its default user may not write",
-                "once no client logs in as that user, `ACL SETUSER \(rules)`, "
-                    + "and change its line in redis.conf or the ACL file to `user \(rules)`",
+                node.onEachServer(
+                    "once no client logs in as that user, `ACL SETUSER \(rules)`, "
+                        + "and change its line in redis.conf or the ACL file to `user \(rules)`"),
                 why: "Many versions load the append-only file with that user's rights, and then skip the writes of scripts.")
         }
     }
 
     private var slowDisks: [Finding] {
-        fileFindings { file in
-            guard let count = file.delayedSyncs, count > 0 else { return nil }
+        fileFindings { node in
+            guard let count = node.file.delayedSyncs, count > 0 else { return nil }
             return .note(
                 .persistence, "has had to wait for its disk (aof_delayed_fsync is \(count))",
                 "give it a faster disk if the count still rises",
@@ -74,8 +75,8 @@ extension Diagnosis {
         }
     }
 
-    private func fileFindings(_ judge: (AppendOnlyFile) -> Finding?) -> [Finding] {
-        nodeFindings { $0.server?.keepsAppendOnlyFile == true ? judge($0.file) : nil }
+    private func fileFindings(_ judge: (NodeFacts) -> Finding?) -> [Finding] {
+        nodeFindings { $0.server?.keepsAppendOnlyFile == true ? judge($0) : nil }
     }
 }
 

@@ -7,7 +7,7 @@ extension Diagnosis {
         let summary = failsOver ? "all are masters, and only those that fail over have replicas" : "all are masters without replicas"
         let plainServers = facts.filter { $0.failover == nil }.compactMap(\.server)
         let isCertain = plainServers.allSatisfy { $0.replicas == 0 }
-        return checkEachNode(.role, otherwise: isCertain ? summary : "not known: see mode", isKnown: isCertain) { node in
+        return checkEachNode(.role, otherwise: summary, doubt: isCertain ? nil : "see mode") { node in
             guard let server = node.server else { return nil }
             // The mode check has the remedy for a Cluster node behind another kind of URL.
             if server.mode == "cluster", server.clusterNodes == nil { return nil }
@@ -77,7 +77,7 @@ extension Diagnosis {
     var memory: [Finding] {
         let unnoticedFlushes = nodeFindings { node in
             guard node.hidesCommandCounts, node.failover == nil, hasQuarantine(node) else { return nil }
-            return .unknown(.memory, "not known: whether it was flushed, because it hides INFO commandstats; a new client can miss a flush")
+            return .unknown(.memory, doubt: "whether it was flushed, because it hides INFO commandstats; a new client can miss a flush")
         }
         return evictionAndLimit + unnoticedFlushes
     }
@@ -102,7 +102,7 @@ extension Diagnosis {
                 return Finding(
                     .memory, limit > 0 && obstacle != nil ? .error : .warning,
                     "may evict locks: maxmemory-policy \(NodeFault.safe(policy))\(condition)",
-                    "\(NodeFault.cacheAdvice); otherwise \(Self.configRemedy("maxmemory-policy noeviction"))",
+                    "\(NodeFault.cacheAdvice); otherwise \(node.configRemedy("maxmemory-policy noeviction"))",
                     why: obstacle.map { "Two clients can hold one lock after an eviction, because \($0)." }
                         ?? "Each eviction pauses the node, so a server that keeps evicting keys grants no locks.")
             }
@@ -131,7 +131,7 @@ extension Diagnosis {
         let level: Finding.Level = isFull ? .error : .warning
         let detail = "\(isFull ? "all" : "\(used / (limit / 100 + 1))%") of its maxmemory (\(limit >> 20) MiB) is in use"
         let mebibytes = max(limit, used) >> 20
-        let raiseLimit = "if its machine has the memory, " + Self.configRemedy("maxmemory \(mebibytes * 2 + 1)mb")
+        let raiseLimit = "if its machine has the memory, " + node.configRemedy("maxmemory \(mebibytes * 2 + 1)mb")
         guard let counterBytes = node.counterBytes, counterBytes >= Double(used) / 2 else {
             let remedy = "\(NodeFault.cacheAdvice), and then let it evict; otherwise move other data away, or, \(raiseLimit)"
             return Finding(.memory, level, detail, remedy)
@@ -177,8 +177,9 @@ extension Diagnosis {
                 ? " (db= replaces the user's list, so add its other databases with commas)" : ""
             return Finding(
                 .rights, node.mayLock ? .warning : .error, "user \(user) lacks \(rules)",
-                "`ACL SETUSER \(user) \(rules)`\(databases)\(channels); add the same rights to `user \(user)` in "
-                    + "redis.conf or \(aclFile), because a restart undoes the command",
+                node.onEachServer(
+                    "`ACL SETUSER \(user) \(rules)`\(databases)\(channels); add the same rights to `user \(user)` in "
+                        + "redis.conf or \(aclFile), because a restart undoes the command"),
                 why: node.mayLock ? Self.consequences(ofLacking: missing) : nil)
         }
         return ok(.rights, "the users have all rights that locks need", unless: unknown + missing)
@@ -193,9 +194,8 @@ extension Diagnosis {
     var writes: [Finding] {
         let untried = facts.filter { !$0.mayLock || $0.fault != nil || $0.refusal != nil }
         let tried = untried.isEmpty ? "all nodes" : "\(NodeShare(facts.count - untried.count, of: facts.count))"
-        let isKnown = facts.count - untried.count >= needed
-        let summary = isKnown ? "\(tried) accepted and deleted a test key" : "not known: a test key could be tried on too few nodes"
-        return checkEachNode(.writes, otherwise: summary, isKnown: isKnown) { node in
+        let doubt = facts.count - untried.count >= needed ? nil : "a test key could be tried on too few nodes"
+        return checkEachNode(.writes, otherwise: "\(tried) accepted and deleted a test key", doubt: doubt) { node in
             // A server that cannot be a node at all is reported by the role check or the mode check.
             guard let fault = node.writeFault, node.refusal == nil else { return nil }
             return Finding(.writes, .error, fault.detail, Self.serverRemedy(of: fault, on: node))
@@ -228,6 +228,7 @@ extension Diagnosis {
                         + "`DEL` only an abandoned lock"
                     : "`redlock inspect` shows who holds it; `DEL` only an abandoned lock")
         }
-        return ok(.leftovers, isKnown ? "none without a ttl\(extent)" : "not known", isKnown: isKnown, unless: left + foreignKeys)
+        let summary = isKnown ? Finding(.leftovers, .ok, "none without a ttl\(extent)") : .unknown(.leftovers, "not known")
+        return conclude(summary, unless: left + foreignKeys)
     }
 }

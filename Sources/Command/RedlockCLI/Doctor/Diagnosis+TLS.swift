@@ -19,7 +19,7 @@ extension Diagnosis {
         guard let first = ends.min() else {
             let hosts = deployment.endpoints + deployment.endpoints.flatMap(\.witnessEndpoints)
             let usesTLS = hosts.contains { $0.tls != nil }
-            return ok(.tls, usesTLS ? "not known: no primary has shown a certificate" : "not in use", isKnown: !usesTLS)
+            return ok(.tls, "not in use", doubt: usesTLS ? "no primary has shown a certificate" : nil)
         }
         let day: Int64 = 24 * 3600
         let checked = ends.count == 1 ? "the certificate of 1 server" : "the first of \(ends.count) servers' certificates"
@@ -30,7 +30,7 @@ extension Diagnosis {
             let left = max(end - now, 0)
             return Finding(
                 .tls, left < day ? .error : .warning, "its certificate ends in \(Duration.seconds(left).text)",
-                "replace the file, then load it without a restart: `CONFIG SET tls-cert-file PATH`")
+                node.onEachServer("replace the file, then load it without a restart: `CONFIG SET tls-cert-file PATH`"))
         }
     }
 }

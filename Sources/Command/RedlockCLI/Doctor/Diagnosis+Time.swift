@@ -22,7 +22,7 @@ extension Diagnosis {
                 .uptime, .warning, "\(start) and votes in \(left.countdown)",
                 "wait; only if the server is new and replaces no other, run \(admitCommand)")
         }
-        return ok(.uptime, summary, isKnown: isKnown, unless: unknown + young + nodeFindings(keyLossFinding))
+        return conclude(isKnown ? Finding(.uptime, .ok, summary) : .unknown(.uptime, summary), unless: unknown + young + nodeFindings(keyLossFinding))
     }
 
     private var admitCommand: String { deployment.commandTemplate.command("admit") }
@@ -57,7 +57,7 @@ extension Diagnosis {
 
     var clock: [Finding] {
         let clocks = facts.compactMap(\.clock).sorted()
-        guard let least = clocks.first, let most = clocks.last else { return ok(.clock, "not known", isKnown: false) }
+        guard let least = clocks.first, let most = clocks.last else { return conclude(.unknown(.clock, "not known")) }
         let median = clocks[clocks.count / 2]
         let apart = most - least < .milliseconds(1) ? "less than 1ms" : "at most \((most - least).duration.text)"
         let summary = (clocks.count == 1 ? "" : "\(apart) apart, and ") + "not set while we looked"
@@ -84,7 +84,7 @@ extension Diagnosis {
 
     var roundTrip: [Finding] {
         let measured = facts.compactMap(\.latency)
-        guard let slowest = measured.max(by: { $0.p99 < $1.p99 }) else { return ok(.roundTrip, "not known", isKnown: false) }
+        guard let slowest = measured.max(by: { $0.p99 < $1.p99 }) else { return conclude(.unknown(.roundTrip, "not known")) }
         let count = measured.map(\.count).min() ?? 0
         let summary = "p50 \(slowest.p50.duration.latency), p99 \(slowest.p99.duration.latency) over \(count)"
         let scope = measured.count == 1 ? "" : " at the slowest node"
@@ -100,7 +100,7 @@ extension Diagnosis {
     /// Checks how much validity remains of the ttl after the acquisition time and the drift allowance are subtracted.
     var budget: [Finding] {
         let trips = facts.compactMap(\.latency?.p99).sorted()
-        guard trips.count >= needed else { return ok(.budget, "not known: no quorum answers", isKnown: false) }
+        guard trips.count >= needed else { return conclude(.unknown(.budget, doubt: "no quorum answers")) }
         // An acquisition ends when a quorum has answered. It needs a second round trip if the fencing counters differ.
         let cost = trips[needed - 1] * 2
         let drift = deployment.drift.allowance(for: ttl)

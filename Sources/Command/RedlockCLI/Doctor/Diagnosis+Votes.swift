@@ -14,7 +14,7 @@ extension Diagnosis {
             return [Finding(.nodes, .warning, detail, remedy)]
         }
         if !deployment.hasVoters, Set(known.compactMap(\.server?.runID)).count < known.count {
-            return ok(.nodes, "not known: some share a server, see distinct", isKnown: false)
+            return conclude(.unknown(.nodes, doubt: "some share a server, see distinct"))
         }
         if let finding = shortHostListFinding { return [finding] }
         let survives = "\(count) \(deployment.hasVoters ? "voters" : "nodes") survive the loss of \(count - needed)"
@@ -50,9 +50,9 @@ extension Diagnosis {
     /// The remedy that the doctor prints below a fault of a node's server.
     static func serverRemedy(of fault: NodeFault, on node: NodeFacts) -> String {
         let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
-        let raiseClientLimit = "end some of its clients, then \(configRemedy("maxclients 10000"))"
-        let allowWrites = "if no other data needs a replica, \(configRemedy("min-replicas-to-write 0"))"
-        let setPassword = "unless that locks other programs out, run on its own machine \(configRemedy("requirepass PASSWORD"))"
+        let raiseClientLimit = "end some of its clients, then \(node.configRemedy("maxclients 10000"))"
+        let allowWrites = "if no other data needs a replica, \(node.configRemedy("min-replicas-to-write 0"))"
+        let setPassword = "unless that locks other programs out, run on its own machine \(node.configRemedy("requirepass PASSWORD"))"
         // That procedure moves clients one by one, which is unsafe while the server, or a replica in its place, can grant locks.
         let replaceNode = "if it has stopped for good, follow \"Replace a node\" in the runbook"
         let mayBeGone = node.fault?.kind == .notConnected && node.failover == nil
@@ -115,8 +115,8 @@ extension Diagnosis {
             summary += "; moving a voter's slot (\(slots.joined(separator: ", "))) pauses it, so move only one in each pause"
         }
         let unexamined = known.filter { !$0.addresses.isComplete }.map(\.name)
-        if !unexamined.isEmpty { summary = "not known: not all addresses of \(unexamined.joined(separator: ", ")) could be asked" }
-        return checkEachNode(.distinct, otherwise: summary, isKnown: unexamined.isEmpty) { node in
+        let doubt = unexamined.isEmpty ? nil : "not all addresses of \(unexamined.joined(separator: ", ")) could be asked"
+        return checkEachNode(.distinct, otherwise: summary, doubt: doubt) { node in
             if Set(node.addresses.runIDs.values).count > 1 {
                 let addresses = node.addresses.runIDs.keys.sorted().joined(separator: ", ")
                 return Finding(
@@ -154,7 +154,7 @@ extension Diagnosis {
 
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
-        guard !lists.isEmpty else { return ok(.clients, "not known: no node answered CLIENT LIST (+client|list)", isKnown: false) }
+        guard !lists.isEmpty else { return conclude(.unknown(.clients, doubt: "no node answered CLIENT LIST (+client|list)")) }
         let comparison = ClientSettingsComparison(facts.map(\.clients), in: deployment)
         let why = ([Finding.Check.clients.why] + comparison.consequences.map { "\($0.prefix(1).uppercased())\($0.dropFirst())." })
             .joined(separator: " ")
@@ -188,8 +188,7 @@ extension Diagnosis {
         }
         let majority = comparison.majority[deployment.sharedSettings.prefix]
         if let majority, let doubt = comparison.differences(of: deployment.sharedSettings, from: majority).first {
-            return ok(
-                .clients, "not known: whether this command has the clients' nodes, because \(doubt)", isKnown: false, unless: problems)
+            return conclude(.unknown(.clients, doubt: "whether this command has the clients' nodes, because \(doubt)"), unless: problems)
         }
         let count = comparison.hosts == 1 ? "1 machine" : "\(comparison.hosts) machines"
         return ok(

@@ -45,10 +45,10 @@ struct Diagnosis: Sendable {
     }
 
     /// Runs a check on every node. If no node has a finding, the result is one ok finding with `detail`.
-    func checkEachNode(_ check: Finding.Check, otherwise detail: String, isKnown: Bool = true, _ judge: (NodeFacts) -> Finding?)
+    func checkEachNode(_ check: Finding.Check, otherwise detail: String, doubt: String? = nil, _ judge: (NodeFacts) -> Finding?)
         -> [Finding]
     {
-        ok(check, detail, isKnown: isKnown, unless: nodeFindings(judge))
+        ok(check, detail, doubt: doubt, unless: nodeFindings(judge))
     }
 
     /// The findings of `judge` about each node, labelled with that node.
@@ -56,38 +56,29 @@ struct Diagnosis: Sendable {
         facts.compactMap { node in
             var finding = judge(node)
             finding?.nodes = [node.name]
-            // Settings and ACL users are not replicated, so a failover would undo the remedy.
-            if node.failover != nil, finding?.remedy?.contains(/CONFIG SET|ACL SETUSER/) == true {
-                finding?.remedy? += "; do this on the replicas too (in a Cluster, on every server), or in a managed service's settings"
-            }
             return finding
         }
     }
 
     /// Returns `findings`, or one ok finding with `detail` if there are none.
     ///
-    /// If fewer than a quorum of the nodes answered, the absence of findings proves nothing, and the detail is "not
-    /// known".
+    /// - Parameter doubt: why the check could not be made, which then takes the place of `detail`.
+    func ok(_ check: Finding.Check, _ detail: String, doubt: String? = nil, unless findings: [Finding] = []) -> [Finding] {
+        conclude(doubt.map { .unknown(check, doubt: $0) } ?? Finding(check, .ok, detail), unless: findings)
+    }
+
+    /// Returns `findings`, or `summary` if there are none.
     ///
-    /// - Parameter isKnown: false if the check could not be made, and `detail` says so.
-    func ok(_ check: Finding.Check, _ detail: String, isKnown: Bool = true, unless findings: [Finding] = []) -> [Finding] {
+    /// If fewer than a quorum of the nodes answered, the absence of findings proves nothing, and the result is unknown.
+    func conclude(_ summary: Finding, unless findings: [Finding] = []) -> [Finding] {
         guard findings.isEmpty else { return findings }
-        guard known.count >= needed || [.nodes, .reachable].contains(check) else {
+        guard known.count >= needed || [.nodes, .reachable].contains(summary.check) else {
             let answering = facts.count { $0.server != nil || $0.fault?.isRefusal ?? true }
             let outage = answering == 0 ? "no node answers" : "only \(answering) of \(facts.count) nodes answer"
             let refusal = facts.allSatisfy(\.mayLock) ? "too few nodes could be examined" : "this user may not run the checks"
-            return [.unknown(check, "not known: \(answering < needed ? outage : refusal)")]
+            return [.unknown(summary.check, doubt: answering < needed ? outage : refusal)]
         }
-        return [isKnown ? Finding(check, .ok, detail) : .unknown(check, detail)]
-    }
-
-    /// A remedy that changes settings with `CONFIG SET` and also in redis.conf.
-    ///
-    /// `CONFIG REWRITE` is not advised: it often fails because a container cannot write its redis.conf.
-    static func configRemedy(_ settings: String...) -> String {
-        func list(_ form: (String) -> String) -> String { settings.map(form).joined(separator: " and ") }
-        return
-            "\(list { "`CONFIG SET \($0)`" }), and write \(list { "`\($0)`" }) to redis.conf, because a restart undoes the command"
+        return [summary]
     }
 
     /// Stands for a restart in a remedy, because a bare restart erases a server that saves nothing.
@@ -111,4 +102,19 @@ struct Diagnosis: Sendable {
     var needed: Int { Quorum(nodes: facts.count).needed }
     /// The nodes whose server identity could be read.
     var known: [NodeFacts] { facts.filter { $0.server != nil } }
+}
+
+extension NodeFacts {
+    /// A remedy that changes a setting with `CONFIG SET` and also in redis.conf.
+    ///
+    /// `CONFIG REWRITE` is not advised: it often fails because a container cannot write its redis.conf.
+    func configRemedy(_ setting: String) -> String {
+        onEachServer("`CONFIG SET \(setting)`, and write `\(setting)` to redis.conf, because a restart undoes the command")
+    }
+
+    /// Completes a remedy that changes a setting or an ACL user. Neither is replicated, so a failover would undo the change.
+    func onEachServer(_ remedy: String) -> String {
+        guard failover != nil else { return remedy }
+        return "\(remedy); do this on the replicas too (in a Cluster, on every server), or in a managed service's settings"
+    }
 }

@@ -8,8 +8,8 @@ struct Finding: Encodable, Sendable, Hashable {
     let why: String
     /// How to fix the problem, with commands and configuration lines in backticks. Nil if nothing is wrong.
     var remedy: String?
-    /// Whether the check could not be made. This is no level, because programs that read the JSON expect only three.
-    private(set) var isUnknown = false
+    /// What the text output says if the check could not be made. That is no level, because programs that read the JSON expect only three.
+    private(set) var doubt: String?
 
     enum CodingKeys: CodingKey { case check, level, nodes, detail, why, remedy }
 
@@ -24,7 +24,14 @@ struct Finding: Encodable, Sendable, Hashable {
     /// The finding of a check that could not be made. Its detail must say "not known", which is the only sign in JSON.
     static func unknown(_ check: Check, _ detail: String, why: String? = nil) -> Finding {
         var finding = Finding(check, .ok, detail, why: why)
-        finding.isUnknown = true
+        finding.doubt = detail
+        return finding
+    }
+
+    /// The finding of a check that could not be made, from a `doubt` that need not say "not known" itself.
+    static func unknown(_ check: Check, doubt: String, why: String? = nil) -> Finding {
+        var finding = unknown(check, "not known: \(doubt)", why: why)
+        finding.doubt = doubt
         return finding
     }
 
@@ -33,6 +40,7 @@ struct Finding: Encodable, Sendable, Hashable {
         Finding(check, .ok, detail, remedy, why: why)
     }
 
+    var isUnknown: Bool { doubt != nil }
     var isNote: Bool { level == .ok && remedy != nil }
 
     var title: String { check.rawValue.replacing("_", with: " ") }

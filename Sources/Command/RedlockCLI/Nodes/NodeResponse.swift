@@ -103,10 +103,7 @@ extension [String] {
 
 extension NodeFault {
     /// Whether the node lacks only an ACL permission of this user, so that it may well vote for other users.
-    /// A wrong database or password is `denied` too, so the server's reply decides, which `detail` quotes in parentheses.
-    var deniesOnlyThisUser: Bool {
-        kind == .denied && causes.isEmpty && detail.split(separator: "(").contains { Self.indicatesDenial(String($0)) }
-    }
+    var deniesOnlyThisUser: Bool { kind == .denied && causes == [.permission] }
 
     /// Whether this error means that the node answers but cannot vote. After any other error, what the node stores
     /// is unknown.
