@@ -67,6 +67,21 @@ groups:
           summary: "a client{{ with $labels.client }} named {{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot use the node {{ $labels.node }}"
           description: Run `redlock doctor`. Locking works as long as more than half of the nodes can vote.
 
+      - alert: RedlockNodeKeepsPausing
+        # A single pause counts down, however long it is. This fires if a pause has lasted 10 minutes and was started again meanwhile,
+        # or if a node keeps losing keys between its pauses. Like RedlockNodeDown, it opens one ticket per node.
+        expr: >-
+          group by (namespace, client, node) (
+            min_over_time(redlock:quarantine_seconds[10m]) > 0
+            and redlock:quarantine_seconds > (redlock:quarantine_seconds offset 10m > 0) - 480
+            or increase(redlock_node_pauses_total{cause=~"eviction|flush|statistics_reset"}[30m]) > 3.5
+          )
+        labels:
+          severity: ticket
+        annotations:
+          summary: "the node {{ $labels.node }} keeps pausing for a client{{ with $labels.client }} named {{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }}"
+          description: Run `redlock status`. See "A node has evicted keys or was flushed" in the runbook.
+
       - alert: RedlockLeasesLost
         expr: >-
           sum by (namespace, job, client, reason) (

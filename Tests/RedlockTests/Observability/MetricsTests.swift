@@ -147,6 +147,21 @@ struct MetricsTests {
         }
     }
 
+    @Test func `a former replica counts as down, and not as paused for centuries`() async throws {
+        try await inEachOrder(seeds: 0..<1) { fleet in
+            let metrics = TestMetrics()
+            func level(_ name: String) -> Double? { metrics.meters(label: name, dimensions: [("node", fleet.urls[0])]).first?.lastValue }
+            let redlock = try withMetricsFactory(metrics) { try Redlock(configuration: fleet.configuration) }
+            try await report("the connection", in: fleet) { level("redlock_client_node_connections") == 1 }
+            try await fleet.failOver(node: 1)
+            await fleet.advance(by: .seconds(10))
+            let rounds = metrics.timers.map(\.values.count).reduce(0, +)
+            try await report("a report after the reconnection", in: fleet) { metrics.timers.map(\.values.count).reduce(0, +) > rounds + 6 }
+            #expect(level("redlock_client_node_connections") == 0 && level("redlock_client_node_quarantine_seconds") == 0)
+            await redlock.shutdown()
+        }
+    }
+
     @Test func `two clients have series of their own, and each is counted until it is shut down`() async throws {
         try await inEachOrder(seeds: 0..<1) { fleet in
             let metrics = TestMetrics()

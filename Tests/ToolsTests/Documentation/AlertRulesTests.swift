@@ -29,6 +29,7 @@ import Testing
     private static let unreachable = "acquire_duration_seconds_count outcome='unreachable'"
     private static let extended = "extensions_total outcome='extended'"
     private static let notExtended = "extensions_total outcome='unreachable'"
+    private static let evictions = "node_pauses_total node='1' cause='eviction'"
     private static let lastSuccess = "job_last_success_timestamp_seconds name='report'"
     private static let period = "job_period_seconds name='report'"
     private static let overdue = "job_overdue name='report' cause='held'"
@@ -56,8 +57,14 @@ import Testing
         Incident(
             "no node can be used", fires: ["CannotLock", "NoQuorum", "NodeDown"], idle, [unreachable: "0+100x30"],
             nodes("connections", "0x30")),
-        Incident("two nodes stay paused", fires: ["NoQuorum"], idle, nodes("quarantine_seconds", "60x30", count: 2)),
-        Incident("one node stays paused", fires: ["NoSpareNode"], nodes("quarantine_seconds", "60x30", count: 1)),
+        Incident("two nodes stay paused", fires: ["NoQuorum", "NodeKeepsPausing"], idle, nodes("quarantine_seconds", "60x30", count: 2)),
+        Incident("one node stays paused", fires: ["NoSpareNode", "NodeKeepsPausing"], nodes("quarantine_seconds", "60x30", count: 1)),
+        Incident("one node has a long pause", fires: ["NoSpareNode"], nodes("quarantine_seconds", "0x4 3600-60x25", count: 1)),
+        Incident(
+            "one of five nodes keeps evicting", fires: ["NodeKeepsPausing"], nodes("quarantine_seconds", "0x30", count: 5),
+            nodes("connections", "1x30", count: 5), nodes("quarantine_seconds", "0x4 61x25", count: 1)),
+        Incident("a node evicts every few minutes", fires: ["NodeKeepsPausing"], [evictions: "0x4 1x4 2x4 3x4 4x4 5x5"]),
+        Incident("a node evicts once", [evictions: "0x9 1x20"]),
         Incident("one node is down", fires: ["NodeDown", "NoSpareNode"], nodes("connections", "0x30", count: 1)),
         Incident(
             "one of five nodes is down", fires: ["NodeDown"], nodes("quarantine_seconds", "0x30", count: 5),

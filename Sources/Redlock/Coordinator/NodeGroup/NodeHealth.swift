@@ -121,6 +121,8 @@ struct NodeHealth {
     func metrics(at now: Instant) -> [MetricsReport.Node] {
         nodes.map { node in
             let status = status(of: node, at: now)
+            // A former replica does not vote until an operator has repaired it, so it counts as down, and not as paused.
+            if status.quarantineEnd == .distantFuture { return MetricsReport.Node(requests: node.link.unanswered) }
             return MetricsReport.Node(
                 connections: status.serves ? 1 : 0, requests: node.link.unanswered,
                 quarantine: status.quarantineEnd.map { $0 - now } ?? .zero)
