@@ -52,6 +52,13 @@ import Testing
         #expect(tally.count == 0 && tally.longestTTL == .zero)
     }
 
+    @Test mutating func `a permit is the service's lock, but the semaphore's turnstile and test locks are not`() throws {
+        for key in ["app:pool#turnstile-12", "app:redlock.trial:1f", "app:redlock.probe:census0", "app:pool#1"] {
+            try see("SET", key, "x", "NX", "PX", "900")
+        }
+        #expect(tally.count == 1 && tally.latest.map(\.key) == ["app:pool#1"])
+    }
+
     @Test mutating func `another library may use one value again, with any bytes`() throws {
         for _ in 1...2 { try see("set", "a", #"\xc3\xa9 \"\\\n"#, "ex", "2", "nx", from: "127.0.0.1:1") }
         #expect(tally.count == 2 && tally.longestTTL == .seconds(2))

@@ -1,4 +1,5 @@
 import RedisServers
+import Redlock
 import RedlockCore
 
 /// Concludes from the commands that the servers execute which locks were taken, because a user's program records no history.
@@ -47,7 +48,7 @@ struct GrantTally {
     /// Returns the lock whose quorum this command completes.
     @discardableResult mutating func record(_ command: MonitoredCommand, on server: Int) -> Lock? {
         if command.address != nil { requests[server] = command.words }
-        guard let vote = Self.exclusiveVote(in: command) ?? Self.sharedVote(in: command) else { return nil }
+        guard let vote = Self.exclusiveVote(in: command) ?? Self.sharedVote(in: command), !Self.isInternal(vote.key) else { return nil }
         let voter = hasVoters ? String(vote.key.prefix { $0 != "}" }) : "\(server)"
         let lock = Lock(key: hasVoters ? String(vote.key.dropFirst(voter.count + 1)) : vote.key, value: vote.value)
         var known = voters[lock] ?? olderVoters[lock] ?? []
@@ -84,6 +85,13 @@ struct GrantTally {
             voters = [:]
         }
         voters[lock] = known
+    }
+
+    /// Whether the library or `redlock` takes this lock for itself, so that no work of the service runs under it.
+    private static func isInternal(_ key: String) -> Bool {
+        if ["redlock.probe:", "redlock.trial:", "redlock.doctor:"].contains(where: { key.contains($0) }) { return true }
+        guard let permits = Int(String(key.reversed().prefix(while: \.isNumber).reversed())) else { return false }
+        return key.hasSuffix(SemaphoreNames.turnstile(of: "", permits: permits))
     }
 
     /// `SET key value NX PX ttl`. A script needs no `NX`, because it can check the key itself.
