@@ -56,6 +56,15 @@ extension EndToEnd {
             }
         }
 
+        @Test func `a harmless key does not hide a lock`() async throws {
+            try await withRedisServer { server in
+                try await server.perform("EVAL", "for i = 1, 3000 do redis.call('SET', 'session:' .. i, 'x', 'EX', 600) end", "0")
+                try await server.perform("SET", "orders", lockValue("web-1"), "EX", "600")
+                let refused = try await Program(nodes: [server.url])("admit", "--max-ttl", "10m", "--timeout", "20s")
+                #expect(refused.status == 75 && refused.errors.contains("for example orders"), "\(refused)")
+            }
+        }
+
         @Test("needs confirmation while a holder is running, even if all servers forgot its lock")
         func holder() async throws {
             try await withVotingFleet { fleet, nodes in

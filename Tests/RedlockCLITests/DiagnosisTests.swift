@@ -321,6 +321,11 @@ struct DiagnosisTests {
         #expect(remedy(NodeFault(.notConnected, "has a name that cannot be resolved (password-db)")).hasPrefix("start the server"))
     }
 
+    @Test func `a denial follows from the fault's cause, and not from words in its text`() {
+        #expect(NodeFault(errorReply: "NOPERM x", of: .plain).reworded("says no").deniesOnlyThisUser)
+        #expect(!NodeFault(.denied, "has no database 3 (NOPERM x)").deniesOnlyThisUser)
+    }
+
     @Test("a node that fails over cannot vote without the permissions for its marker and its lookups")
     func failoverPermissions() {
         let probe = ACLProbe(prefix: "{a}", database: 0, discovery: .cluster([]))
@@ -418,6 +423,8 @@ struct DiagnosisTests {
         #expect(fewer?.why.contains("While d@10.0.0.3 is running with 3 nodes, a new client with 5 acquires no locks") == true)
         let longer = only(found(usual + [("d", try settings(maxTTL: 100))]), .clients, .error, [])
         #expect(longer?.why.contains("Clients that have seen d@10.0.0.3 keep pauses of about 101 s") == true)
+        let own = try found(usual, own: deployment(3))
+        #expect(only(own, .clients, .error, [])?.detail.hasPrefix("this command has other settings") == true)
         let idle = try list(usual + [("d", settings(3, maxTTL: 100))], fields: " idle=900")
         let gone = only(problems({ $0[0].clients = idle }, settings: { $0.deployment = same }), .clients, .error, [])
         #expect(gone?.why == Finding.Check.clients.why, "clients ignore idle connections")
@@ -448,7 +455,7 @@ struct DiagnosisTests {
         let ok = [RESPValue](repeating: .status("OK"), count: probe.attempts.count)
         #expect(probe.read(ok, of: .plain).missing.isEmpty && probe.read(ok, of: .plain).writeFault == nil)
         let noKeys = probe.attempts.map { attempt in
-            attempt.pattern == nil
+            attempt.patterns.isEmpty
                 ? RESPValue.status("OK") : .error("NOPERM this user has no permissions to access one of the keys used as arguments")
         }
         #expect(

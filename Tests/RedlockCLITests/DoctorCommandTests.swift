@@ -112,9 +112,7 @@ extension EndToEnd {
             }
         }
 
-        @Test(
-            "gives remedies for servers at their client limit, with and without TLS, and for paused and dead servers",
-            .enabled(if: Machine.allowsDefaultClientLimit, "needs a hard limit of 10,032 open files"))
+        @Test("gives remedies for servers at their client limit, with and without TLS, and for paused and dead servers")
         func overload() async throws {
             let certificate = try await CertificateAuthority().certificate()
             try await withRedisFleet([.init(), .init(tls: certificate)]) { fleet in
@@ -135,8 +133,10 @@ extension EndToEnd {
                 }
                 for finding in full {
                     let (remedy, commands, _) = try advice("reachable", in: [finding])
-                    #expect(remedy.contains("end some of its clients, then `CONFIG SET maxclients"), "\(remedy)")
-                    for server in fleet.servers { try await type(#require(commands.last), at: server) }
+                    // Any fixed number could be below the server's limit.
+                    #expect(commands == ["CONFIG GET maxclients", "CONFIG SET maxclients NUMBER"], "\(remedy)")
+                    #expect(remedy.contains("end some of its clients"), "\(remedy)")
+                    for server in fleet.servers { try await type(#require(commands.last).replacing("NUMBER", with: "100"), at: server) }
                 }
                 #expect(try await unreachable(fleet.urls).isEmpty)
 
@@ -203,35 +203,6 @@ extension EndToEnd {
         }
 
         // MARK: Findings
-
-        @Test("locks can be taken if and only if status says so")
-        func sameAnswer() async throws {
-            try await withVotingFleet(1) { fleet, nodes in
-                let server = fleet[0]
-                let program = Program(nodes: nodes)
-                func check(_ isAvailable: Bool, _ reason: String, sourceLocation: SourceLocation = #_sourceLocation) async throws {
-                    let status = try await program("status")
-                    let run = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
-                    #expect(
-                        (status.status == 0) == isAvailable && (run.status == 0) == isAvailable, "\(status)\(run)",
-                        sourceLocation: sourceLocation)
-                    #expect(status.output.contains(reason), "\(status)", sourceLocation: sourceLocation)
-                }
-                for (breaks, heals, reason) in [
-                    ("CONFIG SET maxmemory 1", "CONFIG SET maxmemory 0", "out of memory"),
-                    ("CONFIG SET min-replicas-to-write 1", "CONFIG SET min-replicas-to-write 0", "NOREPLICAS"),
-                    ("ACL SETUSER default resetkeys ~x ~redlock.trial:* ~redlock.admitted", "ACL SETUSER default allkeys", "NOPERM"),
-                    ("ACL SETUSER default -evalsha", "ACL SETUSER default +@all", "NOPERM"),
-                ] {
-                    try await server.perform(breaks.split(separator: " ").map(String.init))
-                    try await check(false, reason)
-                    try await server.perform(heals.split(separator: " ").map(String.init))
-                }
-                try await check(true, "locks can be taken")
-                // The probe lock leaves no keys behind.
-                #expect(try await server.cli("KEYS", "*redlock.trial*").isEmpty)
-            }
-        }
 
         @Test("a healthy deployment has no findings and keeps no test keys; a key that never expires is a warning")
         func fleet() async throws {

@@ -63,6 +63,20 @@ extension EndToEnd {
             }
         }
 
+        @Test func `status and doctor name a flush as the cause on a node that fails over`() async throws {
+            try await withRedisServer { server in
+                let program = Program(nodes: [server.url + "?failover=1s"], variables: ["REDLOCK_TIMEOUT": "20s"])
+                try await server.perform("FLUSHALL")
+                // The second round follows a client's connection.
+                for _ in 0..<2 {
+                    #expect(try await program("status", "--json")["nodes.pause_cause"] == ["flush"])
+                    let doctor = try await program("doctor")
+                    #expect(doctor.text.contains("flushed, and is paused") && !doctor.text.contains(/is paused (at|after)/), "\(doctor)")
+                    #expect(try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true").status == 75)
+                }
+            }
+        }
+
         @Test func `a run that gives up at once has started the pause for later runs`() async throws {
             try await withDistantFlushedServer { server, program in
                 let run = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")

@@ -115,6 +115,45 @@ struct WitnessDiagnosisTests {
         #expect(found.contains { $0.detail.contains("10.0.0.7:6379") && $0.remedy?.contains("`CLUSTER FORGET g`") == true } == isDead)
     }
 
+    @Test(
+        "a Cluster that could not elect a replica is a warning",
+        arguments: [
+            ([], "slave", "1 of its 1"), (["master"], "slave", "2 of its 2"), (["master", "master,fail"], "slave", "2 of its 3"),
+            (["master", "master"], "slave,nofailover", "may not be promoted"), (["master", "master"], "slave", nil),
+        ] as [([String], String, String?)])
+    func election(otherPrimaries: [String], replica: String, says: String?) throws {
+        let own = ["a h:1@2 myself,master - 0 0 1 connected 100-16383", "r h:1@2 \(replica) a 0 0 1 connected"]
+        let others = otherPrimaries.enumerated().map { "p\($0) h:1@2 \($1) - 0 0 1 connected \($0)" }
+        let info = ServerInfo("run_id:1\nuptime_in_seconds:9\nredis_mode:cluster\nrole:master\nconnected_slaves:1\n")
+        var server = try ServerIdentity(info, readAt: Instant(nanoseconds: 0))
+        server.failsOver = true
+        server.clusterNodes = .status((own + others).joined(separator: "\n"))
+        let found = try problems(diagnosis("redis+cluster://a,b,c") { $0.server = server })
+        #expect(found.map { $0.detail.contains(says ?? "") } == (says == nil ? [] : [true]), "\(found)")
+    }
+
+    @Test(
+        "Sentinels that could not fail over are a warning with the cause",
+        arguments: [
+            ("OK", [:], [:], nil), ("NOQUORUM", ["runid": ""], [:], "cannot log in"), ("NOQUORUM", ["quorum": "4"], [:], "quorum of 4"),
+            ("NOQUORUM", ["num-other-sentinels": "5"], [:], "too few of the 6"), ("OK", [:], ["slave-priority": "0"], "no replica"),
+            ("OK", [:], ["flags": "s_down,slave"], "no replica"), ("NOPERM", ["quorum": "4"], [:], "quorum of 4"),
+            ("NOPERM", [:], [:], "not known"),
+        ] as [(String, [String: String], [String: String], String?)])
+    func sentinelElection(check: String, primary: [String: String], replica: [String: String], says: String?) throws {
+        func reply(_ fields: [String: String]) -> RESPValue { .array(fields.flatMap { [$0, $1] }.map { .bulk(Array($0.utf8)) }) }
+        let sound = ["flags": "master", "runid": "1", "quorum": "2", "num-other-sentinels": "2", "num-slaves": "1"]
+        let replies = [reply(sound.merging(primary) { $1 }), check == "OK" ? .status(check) : .error(check), .array([reply(replica)])]
+        let sentinel = try #require(SentinelReadiness(at: .host("a", port: 26379), replies: replies))
+        let server = try ServerIdentity(ServerInfo("run_id:1\nuptime_in_seconds:9\nrole:master\n"), readAt: Instant(nanoseconds: 0))
+        let found = try diagnosis("redis+sentinel://a,b,c/locks") { facts in
+            facts.server = server
+            facts.failover?.sentinels = [sentinel]
+        }.failover.filter { $0.detail.contains("fail over") }
+        #expect(found.map { $0.detail.contains(says ?? "") } == (says == nil ? [] : [true]), "\(found)")
+        #expect(found.allSatisfy { ($0.level == .warning) == (says != "not known") })
+    }
+
     @Test("a failover at shutdown is a warning", arguments: [true, false])
     func shutdown(failsOver: Bool) throws {
         let found = try problems(diagnosis("redis+cluster://a,b,c") { $0.failover?.failsOverAtShutdown = failsOver })

@@ -15,6 +15,8 @@ package final class ClientCensus {
     private var unansweredCount = 1
     /// Nil until a server has listed its clients.
     private var clients: ClientList?
+    /// Why the node's own server has not listed its clients.
+    private var fault: NodeFault?
     /// Whether the node's server has answered that it lists no clients to this user, so that asking again is useless.
     package private(set) var isDenied = false
     /// Whether the server was not asked, because other clients have had all the turns.
@@ -45,13 +47,17 @@ package final class ClientCensus {
         }
     }
 
-    /// Takes a census from any thread.
-    package static func clients(over link: NodeLink, prefix: String, timeout: Nanoseconds) async -> ClientList? {
+    /// Takes a census from any thread, for a tool. The list may have any length, so it comes over another connection.
+    ///
+    /// - Parameter timeout: for connecting, and as much again for the list.
+    package static func clients(over link: NodeLink, prefix: String, timeout: Nanoseconds) async -> Result<ClientList, NodeFault> {
         await withCheckedContinuation { continuation in
             link.eventLoop.execute {
-                let pacing = CensusPacing(connections: link.connection?.server?.connectedClients ?? 0)
-                ClientCensus(over: link, prefix: prefix, timeout: timeout, isListLong: pacing.isListLong)
-                    .whenOver { continuation.resume(returning: $0) }
+                let census = ClientCensus(over: link, prefix: prefix, timeout: timeout * 2, isListLong: true)
+                census.whenOver { list in
+                    if let list, census.fault == nil { return continuation.resume(returning: .success(list)) }
+                    continuation.resume(returning: .failure(census.fault ?? link.fault ?? NodeFault(.timedOut, "did not answer in time")))
+                }
             }
         }
     }
@@ -102,8 +108,11 @@ package final class ClientCensus {
         if isViewDue { unansweredCount += 1 }
         guard isListLong else { return askOverLink() }
         query(link.connection?.location?.address ?? link.endpoint.address) { result in
-            // A server with that many connections may accept no further one.
-            if case .failure(let fault) = result, fault.kind != .protocolViolation { return self.askOverLink() }
+            if case .failure(let fault) = result {
+                self.fault = fault
+                // A server with that many connections may accept no further one.
+                if fault.kind != .protocolViolation { return self.askOverLink() }
+            }
             self.recordOwnServer(try? result.get())
         }
     }
@@ -119,8 +128,11 @@ package final class ClientCensus {
 
     private func recordOwnServer(_ reply: RESPValue?) {
         switch reply {
-        case .bulk?, nil: break
-        case .error(let text)?: isDenied = !NodeFault.stopsAllWrites(text)
+        case nil: break
+        case .bulk?: fault = nil
+        case .error(let text)?:
+            fault = NodeFault(errorReply: text, of: link.endpoint.spelling)
+            isDenied = !NodeFault.stopsAllWrites(text)
         default: isDenied = true
         }
         record(reply)

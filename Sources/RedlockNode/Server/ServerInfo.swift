@@ -32,7 +32,7 @@ package struct ServerInfo: Sendable {
     }
 
     /// The value of a field that counts something; nil if it is missing, no number or negative.
-    func count(_ name: String) -> Int64? {
+    package func count(_ name: String) -> Int64? {
         guard let count = self[name].flatMap({ Int64($0) }), count >= 0 else { return nil }
         return count
     }

@@ -17,8 +17,6 @@ enum Machine {
     static let withOwnPids = "unshare -rpf --mount-proc --kill-child"
     static let canChoosePids = succeeds("\(withOwnPids) sh -c 'echo 9 >/proc/sys/kernel/ns_last_pid'")
     static let canTrace = succeeds("strace -f true")
-    /// Whether a server may open the files for Redis's default of 10,000 clients.
-    static let allowsDefaultClientLimit = succeeds("ulimit -n 10032")
     static let hasPython = succeeds("python3 -c 'import ctypes'")
 
     private static func succeeds(_ script: String) -> Bool {

@@ -18,8 +18,9 @@ struct AdmitCommand: AsyncParsableCommand {
             or doesn't respond. Without a terminal, it admits nothing in those cases unless you pass --yes.
 
             This check recognizes this library's locks under any prefix. Any other string counts as a lock only if its key is under \
-            --prefix and has an expiry. If no prefix is set, the string must instead be short and expire within --max-ttl. A lock in a \
-            cooldown (see redlock help inspect) has no holder, so it causes only a warning.
+            --prefix and has an expiry. If no prefix is set, the string must instead be short and expire within --max-ttl. admit reports \
+            such a string only if the node has none of this library's locks. A lock in a cooldown (see redlock help inspect) has no \
+            holder, so it causes only a warning.
 
             Don't admit a server that was a replica. Besides locks, it has lost fencing counters, so fencing tokens could go backward. \
             Instead, \(NodeFault.formerReplicaAdvice).
@@ -54,7 +55,7 @@ struct AdmitCommand: AsyncParsableCommand {
     @Argument(help: ArgumentHelp("The nodes to admit, by URL. (default: all)", valueName: "node"))
     var chosen: [String] = []
 
-    @Flag(help: "Skip the confirmation.")
+    @Flag(help: "Skip the search for locks, and the confirmation.")
     var yes = false
 
     @Flag(help: "Print JSON.") var json = false
@@ -122,7 +123,8 @@ struct AdmitCommand: AsyncParsableCommand {
                 admission.endsPauseAfterKeyLoss
                 ? "no client still holds a lock that the servers have lost" : "the servers are new and replace no others"
             let override =
-                admission.endsPauseAfterFailover ? "; --yes does not end the pause after a failover" : ", or add --yes if \(condition)"
+                admission.endsPauseAfterFailover
+                ? "; --yes does not end the pause after a failover" : ", or add --yes if \(condition); --yes searches for no locks"
             return admission.riskSigns + ["nothing was admitted; \(advice)\(override)"]
         }
         let question =
@@ -194,7 +196,8 @@ struct Admission: Sendable {
     var riskSigns: [String] {
         guard !candidates.isEmpty else { return [] }
         let failovers = successors.map {
-            "\(deployment.nodes[$0]) is not new: \(NodeRow.PauseCause.failover.explanation)"
+            let cause: NodeRow.PauseCause = responses[$0].votingStatus?.lossBehindPause?.cause == .flush ? .keyLoss(.flush) : .failover
+            return "\(deployment.nodes[$0]) is not new: \(cause.explanation)"
         }
         // A new server may have been flushed while it was set up, so a loss that no client has noticed during a quarantine is no sign.
         let losses = candidates.sorted { $0.key < $1.key }.compactMap { index, status -> String? in
@@ -290,6 +293,9 @@ struct Admission: Sendable {
 
     /// Searches the node until it finds a lock that has the same value in two reads 100 ms apart.
     ///
+    /// A string that only resembles a lock does not end the search. An operator who knows it to be harmless adds `--yes`, so it must
+    /// not hide a lock of this library.
+    ///
     /// The second read filters out short-lived keys: clients that are already waiting for the new servers store
     /// keys, but roll those attempts back at once. Admitting a node affects every client, so the search includes
     /// other key prefixes, as far as the ACL allows.
@@ -300,16 +306,16 @@ struct Admission: Sendable {
         }
         var traces = Traces()
         var scan = KeyScan(pattern: "*")
-        while traces.lock == nil, let keys = try await scan.next(from: node) {
+        while let keys = try await scan.next(from: node) {
             let uses = try await KeyUse.read(keys, from: node, deployment)
             if let index = uses.firstIndex(of: .cooldown) { traces.cooldown = name(of: keys[index]) }
-            let locks = zip(keys, uses).filter { if case .lock = $1 { true } else { false } }
+            let locks = zip(keys, uses).filter { if case .lock = $1 { traces.lock == nil || $1.isOurLock } else { false } }
             guard !locks.isEmpty else { continue }
             try? await Task.sleep(for: .milliseconds(100))
             let laterUses = try await KeyUse.read(locks.map(\.0), from: node, deployment)
             for ((key, use), laterUse) in zip(locks, laterUses) where use == laterUse {
-                traces.lock = name(of: key)
-                break
+                if use.isOurLock { return Traces(lock: name(of: key), cooldown: traces.cooldown) }
+                traces.lock = traces.lock ?? name(of: key)
             }
         }
         return traces

@@ -23,7 +23,7 @@ struct DoctorCommand: AsyncParsableCommand {
 
             doctor asks every Sentinel or Cluster node in a URL which server is the primary, and shows the responses. It repeats the query \
             to detect a hostname that resolves to multiple servers. For the same reason, it connects to up to \(AddressSurvey.limit) \
-            addresses of each standalone node's hostname.
+            addresses of each standalone node's hostname. It also checks whether the Sentinels or the Cluster could fail over.
 
             EXAMPLES
               redlock doctor --config /etc/redlock.yaml

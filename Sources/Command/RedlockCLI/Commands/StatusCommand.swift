@@ -179,15 +179,16 @@ struct StatusReport: Report {
             }
             var health = Health(roundTripUs: best.count / 1000)
             if votingStatus.quarantine == nil, Preflight.refusal(of: votingStatus.identity) == nil {
-                let probe = ProbeLock(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
-                do throws(NodeFault) { try await probe.take(on: node) } catch { health.fault = error }
+                do throws(NodeFault) { health.fault = try await deployment.takeTestLock(on: node, roundTrip: best) } catch {
+                    health.fault = error
+                }
                 health.fault = health.fault ?? deployment.latencyFault(best)
             }
             if votingStatus.hasUnrecordedLoss, health.fault == nil, Preflight.refusal(of: votingStatus.identity) == nil {
                 let marker = IntactMarkerProbe(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
                 health.ignoresUnrecordedLoss = try await marker.isDenied(on: node)
             }
-            health.clients = await node.connectedClients(of: deployment)
+            health.clients = try? await node.connectedClients(of: deployment).get()
             health.warnings = deployment.warnings(about: votingStatus.identity).filter { !node.link.endpoint.accepts($0) }
             return health
         }

@@ -8,6 +8,10 @@ struct ACLPermission: Sendable, Hashable {
     var purposes: Set<Purpose>
     /// Whether the server does not know the command at all, because it was renamed. No ACL rule can then grant it.
     var isUnknown = false
+    /// The rules for the commands and patterns of all attempts that were denied for lack of this permission.
+    var companions: [String] = []
+
+    var isPattern: Bool { grant.hasPrefix("~") || grant.hasPrefix("&") }
 
     /// The feature that needs an ACL permission. The raw value tells the operator what fails without the
     /// permission.
@@ -19,6 +23,7 @@ struct ACLPermission: Sendable, Hashable {
         case addressing = "Clients cannot see which kind of address the Cluster prefers, and may not reach a new primary."
         case detectingLosses =
             "Clients miss flushes there, and evictions from before they connected, so two clients can hold one lock."
+        case detectingClockSteps = "Clients cannot see that its clock was set forward, which ends locks early."
         case tools = "Some `redlock` commands, such as doctor, list and admit, do less there or fail."
     }
 }
@@ -32,17 +37,20 @@ struct ACLProbe: Sendable {
         let arguments: [[UInt8]]
         let purpose: ACLPermission.Purpose
         let grant: String
-        /// The ACL pattern that allows the command's key or channel, if it has one. A NOPERM reply can mean that either
-        /// this pattern or the permission for the command itself is missing.
-        let pattern: String?
+        /// The ACL patterns that allow the command's keys or its channel. A NOPERM reply can mean that either one of them
+        /// or the permission for the command itself is missing.
+        let patterns: [String]
+        let keys: [String]
 
-        fileprivate init(_ purpose: ACLPermission.Purpose, _ command: [String], _ pattern: String?) {
+        /// - Parameter patterns: the pattern for each name of a key or a channel.
+        fileprivate init(_ purpose: ACLPermission.Purpose, _ command: [String], _ patterns: [String: String]) {
             // Each subcommand of these commands has its own permission.
             let hasSubcommands = ["CLIENT", "CLUSTER", "SCRIPT", "PUBSUB"].contains(command[0])
             grant = "+" + command.prefix(hasSubcommands ? 2 : 1).joined(separator: "|").lowercased()
             arguments = command.asBytes
             self.purpose = purpose
-            self.pattern = pattern
+            self.patterns = command.compactMap { patterns[$0] }
+            keys = command.filter { patterns[$0]?.hasPrefix("~") == true }
         }
     }
 
@@ -55,8 +63,9 @@ struct ACLProbe: Sendable {
     /// Tests whether the ACL allows SUBSCRIBE. This needs a connection of its own, which is useless for other commands
     /// afterwards.
     static let listening = ACLProbe(attempts: [
-        Attempt(.waiting, ["SUBSCRIBE", "\(LockKey.handoverChannelPrefix)doctor.listens"], channels)
+        Attempt(.waiting, ["SUBSCRIBE", listeningChannel], [listeningChannel: channels])
     ])
+    private static let listeningChannel = "\(LockKey.handoverChannelPrefix)doctor.listens"
 
     private let database: Int
 
@@ -68,10 +77,13 @@ struct ACLProbe: Sendable {
     /// - Parameters:
     ///   - discovery: how the node's primary is found; nil for a plain node.
     ///   - voter: the voter that the node is, if any. The patterns then allow the keys of all voters.
-    init(prefix: String, database: Int, usesScripts: Bool = true, discovery: NodeEndpoint.Discovery? = nil, voter: ClusterVoter? = nil) {
+    init(
+        prefix: String, database: Int, usesScripts: Bool = true, usesFencing: Bool = true, discovery: NodeEndpoint.Discovery? = nil,
+        voter: ClusterVoter? = nil
+    ) {
         self.database = database
         let key = LockKey("\(prefix)redlock.doctor:\(String(UInt64.random(in: .min ... .max), radix: 16))")
-        let probeLock = ProbeLock(prefix: prefix, usesScripts: usesScripts)
+        let probeLock = ProbeLock(prefix: prefix, usesScripts: usesScripts, usesFencing: usesFencing)
         let name = key.name
         let fence = key.fenceName
         let queue = key.waitQueueName
@@ -93,28 +105,29 @@ struct ACLProbe: Sendable {
         }
         let patterns = [
             name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.waitQueuePrefix),
-            requests: keys(LockKey.queuedRequestsPrefix), readers: keys(LockKey.readersPrefix),
+            probeLock.key.fenceName: keys(LockKey.fencePrefix), requests: keys(LockKey.queuedRequestsPrefix),
+            readers: keys(LockKey.readersPrefix),
             broken: keys(LockKey.forcedReleasePrefix), intactMarker.key: keys(),
             admitted: "~\(admitted)*", termMarker: "~\(admitted):*", channel: Self.channels,
         ]
         func attempt(_ purpose: ACLPermission.Purpose, _ commands: [String]...) {
-            attempts += commands.map { command in
-                Attempt(purpose, command, command.lazy.compactMap { patterns[$0] }.first)
-            }
+            attempts += commands.map { Attempt(purpose, $0, patterns) }
         }
 
         // SELECT comes first, because the other commands must run in that database.
         if database != 0 { attempt(.locks, ["SELECT", "\(database)"]) }
         if usesScripts {
             // The commands that the scripts call, and the acquire without a script.
-            attempt(
-                .locks, ["SET", name, value, "NX", "PX", ttl], ["SET", fence, "1", "PX", ttl], ["GET", name],
-                ["GET", fence],
-                ["PTTL", name], ["PEXPIRE", name, ttl])
+            attempt(.locks, ["SET", name, value, "NX", "PX", ttl], ["GET", name], ["PTTL", name], ["PEXPIRE", name, ttl])
+            if usesFencing { attempt(.locks, ["SET", fence, "1", "PX", ttl], ["GET", fence]) }
             for script in LockScripts.all { attempt(.locks, ["SCRIPT", "LOAD", script.source]) }
         }
         for command in probeLock.commands { attempt(.locks, command) }
-        attempt(.locks, ["TIME"], ["INFO", "server"])
+        // The scripts for fencing tokens, terms, wait queues and readers read the clock.
+        let scriptPurposes: [ACLPermission.Purpose] = usesScripts ? [.waiting, .sharing] : []
+        let needsClock = usesScripts && usesFencing || discovery != nil
+        for purpose in needsClock ? [.locks] : [.detectingClockSteps] + scriptPurposes { attempt(purpose, ["TIME"]) }
+        attempt(.locks, ["INFO", "server"])
         // A script that declares a key needs the permission to write it, so this tests that without changing the marker.
         if discovery != nil { attempt(.locks, ["GET", termMarker], ["EVAL", "return 1", "1", termMarker]) }
         if case .cluster? = discovery {
@@ -152,7 +165,21 @@ struct ACLProbe: Sendable {
         attempt(.tools, ["EXISTS", name], ["GET", queue], ["GET", requests], ["GET", readers])
         if discovery == nil { attempt(.tools, ["GET", admitted]) }
         attempt(.tools, ["SCAN", "0", "COUNT", "1"], ["CLIENT", "LIST", "ID", "0"])
-        if usesScripts { attempt(.locks, ["DEL", name], ["DEL", fence]) }
+        if usesScripts { attempt(.locks, ["DEL", name]) }
+        if usesScripts, usesFencing { attempt(.locks, ["DEL", fence]) }
+    }
+
+    /// Removes the attempts that use a database, and returns the rules for the commands that then remain untested.
+    mutating func leaveOutKeys() -> [String] {
+        let all = attempts.map(\.grant)
+        attempts.removeAll { !$0.keys.isEmpty || $0.grant == "+scan" }
+        return Set(all).subtracting(attempts.map(\.grant)).sorted()
+    }
+
+    /// Whether one key was allowed for one command and denied for another, as with selectors or read-only key patterns.
+    func showsSplitRights(_ replies: [RESPValue]) -> Bool {
+        let allowed = Set(zip(attempts, replies).flatMap { attempt, reply in if case .error = reply { [String]() } else { attempt.keys } })
+        return zip(attempts, replies).contains { $1.deniesArgument && !$0.keys.isEmpty && allowed.isSuperset(of: $0.keys) }
     }
 
     /// Whether the user may read a lock, but neither write nor delete one.
@@ -165,19 +192,20 @@ struct ACLProbe: Sendable {
     func read(_ replies: [RESPValue], of spelling: URLSpelling) -> (missing: [ACLPermission], writeFault: NodeFault?) {
         var missing: [ACLPermission] = []
         var writeFault: NodeFault?
+        let deniedAlone = Set(zip(attempts, replies).filter { $0.patterns.count == 1 && $1.deniesArgument }.flatMap(\.0.patterns))
         for (attempt, reply) in zip(attempts, replies) {
             guard case .error(let text) = reply else { continue }
             // If any other command is unknown, the client's handshake fails, and that error is more informative.
             let isUnknown = [.tools, .reloading].contains(attempt.purpose) && text.hasPrefix("ERR unknown command")
             if text.hasPrefix("NOPERM") || isUnknown {
-                // "… to run the 'get' command", or "… to access one of the keys", "… a channel", "… database".
-                let pattern = text.hasSuffix("database") ? "db=\(database)" : attempt.pattern
-                let grant = text.contains("to access") ? pattern ?? attempt.grant : attempt.grant
-                if let index = missing.firstIndex(where: { $0.grant == grant }) {
-                    missing[index].purposes.insert(attempt.purpose)
-                } else {
-                    missing.append(ACLPermission(grant: grant, purposes: [attempt.purpose], isUnknown: isUnknown))
-                }
+                // A denial names no key. Only the acquire script has two, and the release script has tried its first one alone.
+                let key = attempt.patterns.first(where: deniedAlone.contains) ?? attempt.patterns.last
+                let pattern = text.hasSuffix("database") ? "db=\(database)" : key
+                let grant = reply.deniesArgument ? pattern ?? attempt.grant : attempt.grant
+                let index = missing.firstIndex { $0.grant == grant } ?? missing.count
+                if index == missing.count { missing.append(ACLPermission(grant: grant, purposes: [], isUnknown: isUnknown)) }
+                missing[index].purposes.insert(attempt.purpose)
+                if !isUnknown { missing[index].companions += attempt.patterns + [attempt.grant] }
             } else if ["+set", "+evalsha"].contains(attempt.grant), writeFault == nil,
                 !text.hasPrefix("ERR syntax error"),
                 !text.hasPrefix("NOSCRIPT")
@@ -189,5 +217,12 @@ struct ACLProbe: Sendable {
             }
         }
         return (missing, writeFault)
+    }
+}
+
+extension RESPValue {
+    /// Whether this is "NOPERM … to access one of the keys", "… a channel" or "… database", and not "… to run the 'get' command".
+    fileprivate var deniesArgument: Bool {
+        if case .error(let text) = self { isDenial && text.contains("to access") } else { false }
     }
 }

@@ -10,7 +10,8 @@ extension Diagnosis {
     /// The findings about nodes that fail over. Empty if all nodes are plain.
     var failover: [Finding] {
         let judges = [
-            lookupFinding, dissentFinding, sharedHostFinding, announcementFinding, replicaFinding, coverageFinding, deadPrimaryFinding,
+            lookupFinding, dissentFinding, sharedHostFinding, announcementFinding, replicaFinding, sentinelElectionFinding,
+            clusterElectionFinding, coverageFinding, deadPrimaryFinding,
             shutdownFinding, distanceFinding, backlogFinding,
         ]
         return judges.flatMap(failoverFindings)

@@ -9,8 +9,7 @@ extension Diagnosis {
     private var restartSafety: [Finding] {
         let isQuarantineOn = deployment.quarantine != nil
         let risks = nodeFindings { node in
-            guard let server = node.server else { return nil }
-            guard server.isThrowaway else { return isQuarantineOn ? nil : Self.findingWithoutQuarantine(about: node) }
+            guard isThrowaway(node) else { return isQuarantineOn || node.server == nil ? nil : Self.findingWithoutQuarantine(about: node) }
             let warning = NodeWarning.throwaway
             return Finding(.persistence, .warning, "is a throwaway server, and \(warning.risk)", warning.remedy)
         }

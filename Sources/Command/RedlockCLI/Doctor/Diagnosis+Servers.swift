@@ -113,8 +113,11 @@ extension Diagnosis {
         }
     }
 
-    private func hasQuarantine(_ node: NodeFacts) -> Bool {
-        deployment.quarantine != nil && !deployment.endpoints.contains { $0.description == node.name && $0.isThrowaway }
+    private func hasQuarantine(_ node: NodeFacts) -> Bool { deployment.quarantine != nil && !isThrowaway(node) }
+
+    /// The URL decides, because a server that hides `INFO` has no identity.
+    func isThrowaway(_ node: NodeFacts) -> Bool {
+        node.server?.isThrowaway ?? deployment.endpoints.contains { $0.description == node.name && $0.isThrowaway }
     }
 
     /// Why some clients would not pause the node after an eviction; nil if all would.
@@ -154,35 +157,14 @@ extension Diagnosis {
                 why: Self.consequences(ofLacking: node.missing.filter(\.isUnknown)))
         }
         let missing = nodeFindings { node in
-            let missing = node.missing.filter { !$0.isUnknown }
-            guard !missing.isEmpty else { return nil }
-            let user = Quoting.redisWord((node.user ?? "default").utf8)
-            let grants = missing.map(\.grant)
-            let rules = grants.map { Quoting.redisWord($0.utf8) }.joined(separator: " ")
-            if node.isUserReadOnly {
-                let remedy = "nothing, if this user is meant to be read-only; grant it these rights only if clients log in as this user"
-                return Finding(.rights, .error, "user \(user) lacks \(rules)", remedy)
-            }
-            // Redis splits a line of its ACL file at spaces, and takes quotes and backslashes there literally.
-            let isQuoted = "\(user) \(rules)".utf8.contains(UInt8(ascii: "\""))
-            let aclFile = isQuoted ? "the ACL file (there without the quoting)" : "the ACL file"
-            // A server checks the channel only if it allows one of these commands, so its permission is still unknown.
-            let hidesChannels = Set(grants).isSuperset(of: ["+publish", "+subscribe"])
-            let channels =
-                hidesChannels
-                ? ", then `ACL SETUSER \(user) \(ACLProbe.channels)` (an error here means that all channels are allowed)"
-                : ""
-            let databases =
-                grants.contains { $0.hasPrefix("db=") }
-                ? " (db= replaces the user's list, so add its other databases with commas)" : ""
+            let advice = ACLAdvice(node: node)
+            guard !advice.missing.isEmpty else { return nil }
             return Finding(
-                .rights, node.mayLock ? .warning : .error, "user \(user) lacks \(rules)",
-                node.onEachServer(
-                    "`ACL SETUSER \(user) \(rules)`\(databases)\(channels); add the same rights to `user \(user)` in "
-                        + "redis.conf or \(aclFile), because a restart undoes the command"),
-                why: node.mayLock ? Self.consequences(ofLacking: missing) : nil)
+                .rights, node.mayLock ? .warning : .error, advice.statement, advice.remedy,
+                why: node.mayLock ? Self.consequences(ofLacking: advice.missing) : nil)
         }
-        return ok(.rights, "the users have all rights that locks need", unless: unknown + missing)
+        let doubt = facts.allSatisfy(\.isInDatabase) ? nil : "the rights to keys were not tried, because a database could not be selected"
+        return ok(.rights, "the users have all rights that locks need", doubt: doubt, unless: unknown + missing)
     }
 
     /// What fails on a node that votes without these permissions.
@@ -192,7 +174,7 @@ extension Diagnosis {
     }
 
     var writes: [Finding] {
-        let untried = facts.filter { !$0.mayLock || $0.fault != nil || $0.refusal != nil }
+        let untried = facts.filter { !$0.mayLock || !$0.isInDatabase || $0.fault != nil || $0.refusal != nil }
         let tried = untried.isEmpty ? "all nodes" : "\(NodeShare(facts.count - untried.count, of: facts.count))"
         let doubt = facts.count - untried.count >= needed ? nil : "a test key could be tried on too few nodes"
         return checkEachNode(.writes, otherwise: "\(tried) accepted and deleted a test key", doubt: doubt) { node in

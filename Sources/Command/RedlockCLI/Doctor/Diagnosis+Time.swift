@@ -12,7 +12,8 @@ extension Diagnosis {
         let summary = "\(age)\(deployment.quarantine == nil ? "; there is no quarantine" : "")"
         let unknown = nodeFindings { findingOfHidden(.uptime, .uptime, on: $0) }
         let young = nodeFindings { node in
-            if let failover = node.failover { return failover.status.flatMap(pauseFinding) }
+            // A flush also deletes the term marker, and is then the cause of both pauses.
+            if let failover = node.failover { return keyLoss(of: node)?.cause == .flush ? nil : failover.status.flatMap(pauseFinding) }
             guard let server = node.server, !server.wasReplica, let left = deployment.quarantineLeft(of: server) else {
                 return nil
             }
@@ -22,8 +23,11 @@ extension Diagnosis {
                 .uptime, .warning, "\(start) and votes in \(left.countdown)",
                 "wait; only if the server is new and replaces no other, run \(admitCommand)")
         }
-        return conclude(isKnown ? Finding(.uptime, .ok, summary) : .unknown(.uptime, summary), unless: unknown + young + nodeFindings(keyLossFinding))
+        return conclude(
+            isKnown ? Finding(.uptime, .ok, summary) : .unknown(.uptime, summary), unless: unknown + young + nodeFindings(keyLossFinding))
     }
+
+    private func keyLoss(of node: NodeFacts) -> KeyLossPause? { votingStatus(of: node)?.lossBehindPause ?? node.keyLoss }
 
     private var admitCommand: String { deployment.commandTemplate.command("admit") }
 
@@ -39,10 +43,13 @@ extension Diagnosis {
 
     /// The finding for a node that is paused after an eviction or a flush.
     private func keyLossFinding(about node: NodeFacts) -> Finding? {
-        guard let loss = node.keyLoss else { return nil }
+        guard let loss = keyLoss(of: node) else { return nil }
         let quarantine = (deployment.quarantine ?? .zero).duration.countdown
+        let termPause = node.failover?.status?.pause ?? .zero
+        let start = "pauses for \(quarantine) when the next client connects"
         let time =
-            loss.timeLeft.map { "is paused for \($0.duration.countdown)" } ?? "pauses for \(quarantine) when the next client connects"
+            loss.timeLeft.map { "is paused for \(max($0.duration, termPause).countdown)" }
+            ?? (termPause > .zero ? "is paused for at least \(termPause.countdown)" : start)
         let prevention =
             switch loss.cause {
             case .eviction: "stop the evictions (see memory), because each one starts the pause again"
@@ -102,7 +109,7 @@ extension Diagnosis {
         let trips = facts.compactMap(\.latency?.p99).sorted()
         guard trips.count >= needed else { return conclude(.unknown(.budget, doubt: "no quorum answers")) }
         // An acquisition ends when a quorum has answered. It needs a second round trip if the fencing counters differ.
-        let cost = trips[needed - 1] * 2
+        let cost = trips[needed - 1] * (deployment.usesFencing ? 2 : 1)
         let drift = deployment.drift.allowance(for: ttl)
         let left = ttl - drift - cost
         let sum =
@@ -120,6 +127,7 @@ extension Diagnosis {
         // Warn if less than 80 % remains. The slewing allowance is not counted: it is the same share of
         // every ttl, so a longer ttl would not help.
         guard left + DriftBound.slewOnly.allowance(for: ttl) < ttl / 10 * 8 else { return ok(.budget, sum) }
-        return [Finding(.budget, .warning, sum, "use a longer ttl: --ttl \((ttl * 4).duration.argument)")]
+        let limit = ttl * 4 > deployment.maxTTL ? "; for that, raise max-ttl, \(SharedSettings.inAllClients)" : ""
+        return [Finding(.budget, .warning, sum, "use a longer ttl: --ttl \((ttl * 4).duration.argument)\(limit)")]
     }
 }

@@ -50,7 +50,10 @@ extension Diagnosis {
     /// The remedy that the doctor prints below a fault of a node's server.
     static func serverRemedy(of fault: NodeFault, on node: NodeFacts) -> String {
         let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
-        let raiseClientLimit = "end some of its clients, then \(node.configRemedy("maxclients 10000"))"
+        // A server at its limit accepts no connection over which the doctor could read that limit.
+        let raiseClientLimit =
+            "end some of its clients, and choose a NUMBER above that of `CONFIG GET maxclients` and below its limit of open files; "
+            + "then \(node.configRemedy("maxclients NUMBER"))"
         let allowWrites = "if no other data needs a replica, \(node.configRemedy("min-replicas-to-write 0"))"
         let setPassword = "unless that locks other programs out, run on its own machine \(node.configRemedy("requirepass PASSWORD"))"
         // That procedure moves clients one by one, which is unsafe while the server, or a replica in its place, can grant locks.
@@ -154,7 +157,7 @@ extension Diagnosis {
 
     var clients: [Finding] {
         let lists = facts.compactMap(\.clients)
-        guard !lists.isEmpty else { return conclude(.unknown(.clients, doubt: "no node answered CLIENT LIST (+client|list)")) }
+        guard !lists.isEmpty else { return conclude(.unknown(.clients, doubt: whyNoClientList)) }
         let comparison = ClientSettingsComparison(facts.map(\.clients), in: deployment)
         let why = ([Finding.Check.clients.why] + comparison.consequences.map { "\($0.prefix(1).uppercased())\($0.dropFirst())." })
             .joined(separator: " ")
@@ -194,6 +197,15 @@ extension Diagnosis {
         return ok(
             .clients, comparison.hosts == 0 ? "none is connected" : "those on \(count) have the same settings",
             unless: problems)
+    }
+
+    private var whyNoClientList: String {
+        let faults = facts.compactMap(\.clientListFault)
+        if faults.contains(where: { $0.causes.contains(.longReply) }) {
+            return "a node has so many connections that its CLIENT LIST is too long to read, for clients too"
+        }
+        let cause = faults.first.map { $0.causes.contains(.permission) ? " (+client|list)" : ": one \($0.detail)" }
+        return "no node answered CLIENT LIST\(cause ?? "")"
     }
 
     private static func finding(about outliers: ClientSettingsComparison.Outliers, why: String) -> Finding {

@@ -14,7 +14,7 @@ struct NodeFacts: Sendable {
     /// servers.
     var runIDs: Set<String> = []
     var addresses = AddressSurvey()
-    /// The server's `used_memory` and `maxmemory` in bytes. A limit of 0 means no limit.
+    /// The server's memory that counts towards `maxmemory`, and that limit, in bytes. A limit of 0 means no limit.
     var memory: (used: Int64, limit: Int64)?
     /// The estimated memory of the fencing counters, in bytes. Only a server that `isNearlyFull` is examined for them.
     var counterBytes: Double?
@@ -29,15 +29,23 @@ struct NodeFacts: Sendable {
     /// The size of a step of the server's clock, if one was detected during the measurement.
     var clockStep: Nanoseconds?
     var file = AppendOnlyFile()
+    /// The ACL user; nil if a client certificate may have chosen it, and the server does not say.
     var user: String?
     /// The ACL permissions that the user lacks.
     var missing: [ACLPermission] = []
     var isUserReadOnly = false
+    /// Whether the user's rights are divided among ACL selectors, or seem to be; nil if that is unknown.
+    var hasSelectors: Bool?
+    /// False if the URL's database could not be selected. The doctor then uses no keys, because they would be those of database 0.
+    var isInDatabase = true
+    /// The ACL rules for the commands that were not tried for that reason.
+    var untestedCommands: [String] = []
     /// Why the server refused the test write, for reasons other than ACL permissions.
     var writeFault: NodeFault?
     /// When the server's TLS certificate expires, in seconds since 1970.
     var certificateEnd: Int64?
     var clients: ClientList?
+    var clientListFault: NodeFault?
     var leftovers: Leftovers?
     /// The name of a key that outlives any lock, which shows that the server also stores other data.
     var foreignKey: String?
@@ -52,6 +60,8 @@ struct NodeFacts: Sendable {
         /// The server's `repl-backlog-ttl` in seconds, or nil if it cannot be read.
         var backlogTTL: Int64?
         var witnesses = WitnessSurvey()
+        /// The listed Sentinels that have answered.
+        var sentinels: [SentinelReadiness] = []
         /// A Cluster node's `cluster-require-full-coverage`, or nil if it cannot be read.
         var requiresFullCoverage: Bool?
         /// Whether a Valkey Cluster node hands over to a replica when it gets SIGTERM.
@@ -136,6 +146,7 @@ struct NodeFactCollector: Sendable {
         }
         let witnesses = Task { await surveyWitnesses(rounds: Self.witnessRounds) }
         async let addresses = AddressSurvey.all(in: deployment)
+        async let sentinels = SentinelReadiness.all(in: deployment)
         async let subscriptions = Connections(inspecting: deployment).queryUnchecked {
             node, _ throws(NodeFault) in
             try await Self.probeSubscription(on: node)
@@ -147,11 +158,13 @@ struct NodeFactCollector: Sendable {
         let subscriptionResults = await subscriptions
         let surveys = await witnesses.value
         let addressSurveys = await addresses
+        let readiness = await sentinels
         return deployment.endpoints.enumerated().map { index, endpoint in
             var facts = merge(
                 examinations[index], handshake: handshakeResults[index],
                 subscription: try? subscriptionResults[index].get(), endpoint: endpoint)
             facts.failover?.witnesses = surveys[index]
+            facts.failover?.sentinels = readiness[index]
             facts.addresses = addressSurveys[index]
             return facts
         }
@@ -211,7 +224,13 @@ struct NodeFactCollector: Sendable {
         facts.runIDs = Set(
             [facts.server?.runID, (try? handshake.get())?.identity.runID, subscription?.runID].compactMap(\.self))
         if deployment.usesScripts {
-            facts.missing += (subscription?.missing ?? []).filter { !facts.missing.contains($0) }
+            for permission in subscription?.missing ?? [] {
+                guard let index = facts.missing.firstIndex(where: { $0.grant == permission.grant }) else {
+                    facts.missing.append(permission)
+                    continue
+                }
+                facts.missing[index].companions += permission.companions
+            }
         }
         switch handshake {
         case .success(let status):
@@ -230,32 +249,62 @@ struct NodeFactCollector: Sendable {
         let endpoint = node.link.endpoint
         let end = BootClock.now() + node.timeout
         var facts = NodeFacts(of: endpoint)
-        facts.user = endpoint.credentials.map { $0.user ?? "default" }
+        // A client certificate can choose the user (`tls-auth-clients-user`).
+        facts.user = endpoint.credentials == nil && endpoint.tls?.certificateFile != nil ? nil : endpoint.credentials?.user ?? "default"
         facts.certificateEnd = await node.link.certificateEnd()
         do throws(NodeFault) {
             try await readServer(node, &facts)
-            let probe = ACLProbe(
-                prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts,
-                discovery: endpoint.failover?.discovery, voter: endpoint.voter)
-            // Each reply must show the permission for the very command that was attempted.
-            let replies = try await node.replies(to: probe.attempts.map(\.arguments), sendsMissingScripts: false)
-            (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
-            facts.isUserReadOnly = probe.showsReadOnlyUser(replies)
+            try await readRights(node, &facts)
             try await readAppendOnlyFile(node, &facts)
-            if facts.isNearlyFull {
+            if facts.isNearlyFull, facts.isInDatabase {
                 facts.counterBytes = try await CounterSample.all(on: node, of: deployment).map(\.counterBytes).reduce(0, +)
             }
             try await readRoundTrips(node, &facts, until: end)
             try await readLeftovers(node, &facts, until: end)
-            // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.
-            facts.clients = await node.connectedClients(of: deployment)
+            try await timeWrites(node, &facts)
             if facts.failover != nil, let best = facts.roundTrips.first, best * 2 > FailoverTiming.greatestLead {
                 // On a busy machine, the survey of witnesses delays every reply, so that a near server seems far away.
                 _ = await witnesses.value
                 try await readRoundTrips(node, &facts, until: end)
             }
+            // CLIENT LIST comes last: it can be slow with thousands of clients, and the other facts matter more.
+            switch await node.connectedClients(of: deployment) {
+            case .success(let list): facts.clients = list
+            case .failure(let fault): facts.clientListFault = fault
+            }
         } catch { facts.fault = error }
         return facts
+    }
+
+    private func readRights(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
+        let endpoint = node.link.endpoint
+        var probe = ACLProbe(
+            prefix: deployment.prefix, database: endpoint.database, usesScripts: deployment.usesScripts,
+            usesFencing: deployment.usesFencing,
+            discovery: endpoint.failover?.discovery, voter: endpoint.voter)
+        if endpoint.database != 0, case .error = try await node.replies(to: [["SELECT", "\(endpoint.database)"].asBytes])[0] {
+            facts.isInDatabase = false
+            facts.untestedCommands = probe.leaveOutKeys()
+        }
+        // Each reply must show the permission for the very command that was attempted.
+        let replies = try await node.replies(to: probe.attempts.map(\.arguments), sendsMissingScripts: false)
+        (facts.missing, facts.writeFault) = probe.read(replies, of: node.spelling)
+        facts.isUserReadOnly = probe.showsReadOnlyUser(replies)
+        guard facts.missing.contains(where: \.isPattern), let user = facts.user else { return }
+        // Only an administrator may read a user's rules. Redis 6 has no selectors, and no such field.
+        if let fields = try await node.replies(to: [["ACL", "GETUSER", user].asBytes])[0].pairs {
+            facts.hasSelectors = fields.contains { $0.elementsEqual("selectors".utf8) && $1.items?.isEmpty == false }
+        } else if probe.showsSplitRights(replies) {
+            facts.hasSelectors = true
+        }
+    }
+
+    private func timeWrites(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
+        guard facts.voteFault == nil, facts.isInDatabase, let roundTrip = facts.roundTrips.first else { return }
+        do throws(NodeFault) { facts.writeFault = try await deployment.takeTestLock(on: node, roundTrip: roundTrip) } catch {
+            // The `ACLProbe` has sent the same commands, and has judged their error replies.
+            if !error.isRefusal { throw error }
+        }
     }
 
     private func readServer(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
@@ -266,11 +315,16 @@ struct NodeFactCollector: Sendable {
             facts.server?.spelling = node.spelling
             facts.file.read(info)
             facts.hidesCommandCounts = replies[2].text?.contains("cmdstat_") != true
-            if let used = info["used_memory"].flatMap({ Int64($0) }) {
-                facts.memory = (used, info["maxmemory"].flatMap { Int64($0) } ?? 0)
+            if let used = info.count("used_memory") {
+                // The server leaves out the buffers of its replicas and of its append-only file.
+                facts.memory = (max(used - (info.count("mem_not_counted_for_evict") ?? 0), 0), info.count("maxmemory") ?? 0)
             }
         }
         facts.user = replies[1].text ?? facts.user
+        // Since Redis 7.2, a denial names the user.
+        if case .error(let text) = replies[1], let match = text.prefixMatch(of: /NOPERM User (\S+) has no/) {
+            facts.user = facts.user ?? String(match.1)
+        }
         if facts.failover != nil { try await readFailover(node, &facts) }
     }
 
@@ -279,7 +333,7 @@ struct NodeFactCollector: Sendable {
         let replies = try await node.replies(to: AppendOnlyFile.queries(prefix: deployment.prefix).map(\.asBytes))
         facts.file.read(replies)
         // If the doctor is the default user, the `ACLProbe` has tried that user's rights, which needs no ACL DRYRUN.
-        guard facts.file.isReplayed == nil, facts.user ?? "default" == "default" else { return }
+        guard facts.file.isReplayed == nil, facts.user == "default", facts.isInDatabase else { return }
         let mayShare = !facts.missing.contains { $0.purposes.contains(.sharing) }
         if facts.mayLock, mayShare { facts.file.isReplayed = true }
     }
@@ -326,7 +380,7 @@ struct NodeFactCollector: Sendable {
         async throws(NodeFault)
     {
         // A Sentinel has no keys, and missing ACL permissions are reported by their own check.
-        guard facts.server?.mode != "sentinel",
+        guard facts.server?.mode != "sentinel", facts.isInDatabase,
             !facts.missing.contains(where: { ["+scan", "+pttl", "+getrange"].contains($0.grant) })
         else { return }
         facts.foreignKey = try await foreignKey(on: node)

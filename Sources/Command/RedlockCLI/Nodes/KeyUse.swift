@@ -44,6 +44,8 @@ enum KeyUse: Sendable, Hashable {
         }
     }
 
+    var isOurLock: Bool { if case .lock(let value) = self { Self.hasOurFormat(value) } else { false } }
+
     /// Whether the value is that of a shared lock, or a token with or without a name. A longer hash is neither.
     static func hasOurFormat(_ value: [UInt8]) -> Bool {
         LockValue.isOurs(value) && LockValue(value).token.count <= LockToken.wireLength

@@ -66,16 +66,15 @@ struct ConnectedNode: Sendable {
         throw NodeFault(errorReply: text, of: spelling)
     }
 
-    /// Measures one round trip. It sends TIME instead of PING, because the library's ACL must allow TIME anyway.
+    /// Measures one round trip. It sends TIME instead of PING, because the library uses only TIME. A denial is a round trip too.
     func roundTrip() async throws(NodeFault) -> Nanoseconds {
         let sent = BootClock.now()
-        try await send(["TIME"])
+        do throws(NodeFault) { try await send(["TIME"]) } catch { if !error.deniesOnlyThisUser { throw error } }
         return BootClock.now() - sent
     }
 
-    /// The clients of this library that are connected to the node. Nil if CLIENT LIST fails, for example because the
-    /// ACL denies it.
-    func connectedClients(of deployment: Deployment) async -> ClientList? {
+    /// The clients of this library that are connected to the node, or why CLIENT LIST has failed.
+    func connectedClients(of deployment: Deployment) async -> Result<ClientList, NodeFault> {
         let prefix = deployment.configuration.comparablePrefix(on: deployment.endpoints)
         return await ClientCensus.clients(over: link, prefix: prefix, timeout: timeout)
     }

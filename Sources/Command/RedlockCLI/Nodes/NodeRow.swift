@@ -68,7 +68,7 @@ struct NodeRow: Encodable, Sendable {
             pauseCause = votingStatus?.isFirstUse == true ? .firstUse : .failover
         }
         reason = votingStatus?.endlessQuarantineReason
-        if reason == nil, let loss = votingStatus?.keyLoss, loss.timeLeft != nil || countsUnrecordedLoss {
+        if reason == nil, let loss = votingStatus?.lossBehindPause, loss.timeLeft != nil || countsUnrecordedLoss {
             pauseMs = loss.timeLeft == nil ? nil : quarantineMs
             pauseCause = .keyLoss(loss.cause)
             reason = loss.cause.detail

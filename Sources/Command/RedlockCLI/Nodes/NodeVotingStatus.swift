@@ -13,6 +13,8 @@ struct NodeVotingStatus: Sendable, Hashable {
     var pause: Duration?
     /// The pause after an eviction or a flush. Its `timeLeft` is included in `quarantine`.
     var keyLoss: KeyLossPause?
+    /// See `NodeClient.mayOweTermToFlush`.
+    var mayOweTermToFlush = false
 
     /// Whether the server has lost keys, and no client has recorded that yet. The next client starts the pause, but the loss may be
     /// years old, so the commands that only read locks ignore it.
@@ -30,6 +32,11 @@ struct NodeVotingStatus: Sendable, Hashable {
 
     /// Whether the node is paused although nothing shows an earlier term or primary, so that it may be new.
     var isFirstUse: Bool { pause != nil && failover?.isFirstTerm == true }
+
+    /// The loss of keys that explains the node's pause. A flush also deletes the term marker, and so starts a term's pause.
+    var lossBehindPause: KeyLossPause? {
+        keyLoss ?? pause.flatMap { mayOweTermToFlush ? KeyLossPause(cause: .flush, timeLeft: Nanoseconds($0)) : nil }
+    }
 
     /// The explanation for the quarantine of a former replica, which only a restart or an operator can end. Otherwise
     /// nil.
@@ -54,6 +61,7 @@ struct NodeVotingStatus: Sendable, Hashable {
             var status = NodeVotingStatus(identity: identity, quarantine: node.expectedQuarantineLeft(at: now)?.duration)
             status.failover = node.failoverStatus
             status.keyLoss = node.keyLossPause(at: now)
+            status.mayOweTermToFlush = node.mayOweTermToFlush
             if let end = status.failover?.votesFrom, end > now { status.pause = status.quarantine }
             return .success(status)
         }.get()

@@ -23,6 +23,7 @@ struct Deployment: Sendable {
     /// Whether any node is a name whose server can change: a managed address, a Sentinel group or a Cluster.
     var failsOver: Bool { endpoints.contains { $0.failover != nil } }
     var usesScripts: Bool { configuration.usesScripts }
+    var usesFencing: Bool { configuration.fencing && usesScripts }
     var maxTTL: Nanoseconds { Nanoseconds(configuration.maxTTL) }
     var attemptTimeout: Nanoseconds { Nanoseconds(configuration.attemptTimeout) }
     var drift: DriftBound { configuration.drift }

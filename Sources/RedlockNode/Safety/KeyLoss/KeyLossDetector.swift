@@ -44,6 +44,8 @@ struct KeyLossDetector {
     private var commandCount: Int64 = 0
     /// When a count was last read that was larger than the one before it.
     private(set) var lastEvictionAt: Instant?
+    /// Whether the statistics in the latest examination show a flush, however long ago.
+    private(set) var showsFlush = false
     /// The ID of the marker, with the server's time and count when an examination last found it.
     private var knownMarker: (id: String, foundAt: Nanoseconds, evictions: EvictionCount?)?
     /// A server time before a flush that this client has seen, until the marker records a flush or an admission after that time.
@@ -149,6 +151,7 @@ struct KeyLossDetector {
     /// - Returns: the write that makes the marker record the conclusion; nil if none is needed.
     mutating func examine(_ reading: KeyLossReading, isHandshake: Bool, drift: DriftBound) -> Write? {
         needsExamination = false
+        showsFlush = reading.showsFlush
         let hasEvicted = record(reading.evictions, at: reading.readAt)
         let evictionCause: KeyLoss.Cause = reading.evictions?.keys == 0 ? .statisticsReset : .eviction
         defer { updateLatest() }
