@@ -127,6 +127,21 @@ extension Operation.What {
         return json
     }
 
+    /// Reads a note. Histories of versions up to 0.2.10 store some operations as notes with these texts.
+    fileprivate init(storedNote text: String) {
+        let abandonment = text.wholeMatch(of: /replaces its connection to node ([0-9]+) before the replies arrive/)
+        self =
+            switch text {
+            case "the nodes were searched for leftover keys": .keysSearched
+            case "all failovers lose nothing": .failoversAreLossless
+            case "the refusal is over, and the lock is free": .isFreeAfterRefusal
+            case "the servers of a busy lock stall": .stallBegins
+            case "the stall is over": .stallEnds
+            case "all clients ask at once": .allAskAtOnce
+            default: abandonment.flatMap { Int($0.1) }.map { .abandonsReplies(of: $0) } ?? .note(text)
+            }
+    }
+
     /// The operations without fields, by their names.
     fileprivate static let plain = Dictionary(
         uniqueKeysWithValues: [
@@ -192,7 +207,7 @@ extension Operation: Decodable {
         case "takenAway": what = .takenAway(node: try node(), token: try token())
         case "left": what = .left(node: try node(), token: try token())
         case "abandonsReplies": what = .abandonsReplies(of: try node())
-        case "note": what = .note(try text(.text))
+        case "note": what = What(storedNote: try text(.text))
         case "outside":
             guard let assumption = Assumption(rawValue: try text(.assumption)) else { throw wrong("such assumption") }
             what = .outside(assumption)

@@ -13,6 +13,18 @@ import Testing
         #expect(Set(history.operations.map { Mirror(reflecting: $0.what).children.first?.label ?? "\($0.what)" }) == declared)
     }
 
+    @Test("The notes in which 0.2.10 stored operations are read as those operations")
+    func storedNotes() throws {
+        let notes: [(text: String, what: Operation.What)] = [
+            ("the nodes were searched for leftover keys", .keysSearched), ("all failovers lose nothing", .failoversAreLossless),
+            ("the refusal is over, and the lock is free", .isFreeAfterRefusal), ("the servers of a busy lock stall", .stallBegins),
+            ("the stall is over", .stallEnds), ("all clients ask at once", .allAskAtOnce),
+            ("replaces its connection to node 12 before the replies arrive", .abandonsReplies(of: 12)), ("a fault", .note("a fault")),
+        ]
+        let history = try History(jsonLines: notes.map { #"{"at":1,"what":"note","text":"\#($0.text)"}"# }.joined(separator: "\n"))
+        #expect(history.operations.map(\.what) == notes.map(\.what))
+    }
+
     @Test("The mode of a call, and a client without scripts, are written as they were read")
     func flagsOfLimits() throws {
         let text = #"{"at":1,"process":0,"lease":1,"what":"limits","waiting":5,"shared":true,"scripts":false}"# + "\n"
