@@ -42,7 +42,7 @@ struct JobTransfer {
         if path == JobFile.standardStream {
             try StandardOutput.write(text: text)
         } else {
-            try await refuseLoss(ofFileAt: path)
+            try await refuseLoss(ofFileAt: path, replacedBy: merges.map(\.job))
             do throws(JobFile.Fault) { try JobFile.write(text, to: path) } catch {
                 throw Self.failure(error, of: Escaping.path(path, or: "the file of --export"), ExitStatus.output)
             }
@@ -51,19 +51,22 @@ struct JobTransfer {
     }
 
     /// Throws if `path` has anything that a new export would not have, because the file may be its only copy.
-    private mutating func refuseLoss(ofFileAt path: String) async throws(CommandFailure) {
+    private mutating func refuseLoss(ofFileAt path: String, replacedBy jobs: [StoredJob]) async throws(CommandFailure) {
         guard JobFile.hasContents(at: path) else { return }
-        func refusal(_ cause: String) -> CommandFailure {
-            CommandFailure(ExitStatus.notObtained, "\(Escaping.name(path)) was not replaced, because \(cause); export to a new file")
+        func refusal(_ cause: String, remedy: String = "export to a new file") -> CommandFailure {
+            CommandFailure(ExitStatus.notObtained, "\(Escaping.name(path)) was not replaced, because \(cause); \(remedy)")
         }
         guard let saved = try? JobFile.jobs(in: JobFile.read(from: path), prefix: deployment.prefix) else {
             throw refusal("it cannot be read as an export")
         }
-        let lost = await merge(saved).filter(\.isAheadOfNodes)
+        // A process may have restored a record since the export was read.
+        let recorded = Set(jobs.filter { $0.record != nil }.map { Array($0.name.utf8) })
+        let lost = await merge(saved).filter { $0.isAheadOfNodes || ($0.job.record != nil && !recorded.contains(Array($0.job.name.utf8))) }
         guard survey.isComplete else { throw tooFewNodes("nothing was exported") }
         guard let first = lost.first else { return }
         let others = lost.count > 1 ? " and \(lost.count - 1) more" : ""
-        throw refusal("the nodes lack what it knows of \(Escaping.name(first.job.name))\(others)")
+        throw refusal(
+            "the nodes lack what it knows of \(Escaping.name(first.job.name))\(others)", remedy: "import it first, or export to a new file")
     }
 
     /// The prefix as an operator writes it, without a voter's tag.

@@ -66,9 +66,10 @@ extension Deployment {
         } while times.count < Self.testLockTries && BootClock.now() < end
         let best = times.min() ?? limit
         let settings = best * 2 > maxTTL ? "attempt-timeout and max-ttl, \(SharedSettings.inAllClients)" : "attempt-timeout"
+        let (cause, remedy) = roundTrip > limit ? ("is too far away", "raise") : ("writes too slowly", "check its disk, or raise")
         return NodeFault(
             .unfit,
-            "writes too slowly: a test lock takes \(best.duration.latency), and clients wait \(limit.duration.text) for a vote; "
-                + "check its disk, or raise \(settings)")
+            "\(cause): a test lock takes \(best.duration.latency), and clients wait \(limit.duration.text) for a vote; "
+                + "\(remedy) \(settings)")
     }
 }

@@ -52,7 +52,7 @@ struct ServicePlan: Sendable {
 
     /// A word of the user's commands without the storage's passwords, and without that of any URL, unless a variable supplies it.
     private func masked(_ word: String) -> String {
-        maskingPasswords(in: word).replacing(#/(://[^\s:/@]*:)[^\s$/@][^\s/@]*@/#) { "\($0.1)***@" }
+        maskingPasswords(in: word).replacing(#/(://[^\s:/@]*:)[^\s$]\S*@/#) { "\($0.1)***@" }
             .replacing(#/([?&](?:sentinel_)?pass(?:word)?=)[^\s$&'"][^\s&'"]*/#) { "\($0.1)***" }
     }
 
