@@ -87,8 +87,8 @@ struct CronPeriodTests {
     }
 
     @Test(
-        "without --at, the cooldown lasts at least half a period",
-        arguments: [(0, nil, 57), (56, nil, 30), (56, "00:00", 1)] as [(Int, String?, Int)])
+        "without --at, the cooldown lasts from 50% to 95% of a period",
+        arguments: [(0, nil, 57), (56, nil, 30), (58, nil, 57), (56, "00:00", 1)] as [(Int, String?, Int)])
     func withoutStart(minute: Int, start: String?, blocked: Int) throws {
         let period = try #require(try CronPeriod(oncePer: Self.minutes(1), at: start))
         #expect(period.cooldown(at: Self.someMidnight + .seconds(minute * 60)) { _ in .zero } == .seconds(blocked * 60))

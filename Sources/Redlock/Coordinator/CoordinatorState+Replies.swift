@@ -35,7 +35,7 @@ extension CoordinatorState {
         let round = RoundID(ticket.round)
         guard let record = leases[ticket.lease] else { return }
         if ticket.kind.mayHaveStoredToken(given: vote) { record.loopState.recordPossibleKey(on: id, answering: round) }
-        if vote == .unknown, ticket.kind.takesLock { record.loopState.nodesWithAbandonedRequest.insert(id) }
+        if vote == .unknown, ticket.kind.takesLock { noteAbandonedRequest(of: record, on: id) }
         if vote == .restored { noteRestoredKey(of: record, on: id, in: round) }
         let vote = ticket.kind.isExtension ? discounting(vote, of: id, onExtensionOf: record) : vote
         if record.loopState.status.openRound != round {
@@ -56,6 +56,9 @@ extension CoordinatorState {
             guard !nodeGroup.peers.isRefusing else { return step(record, .voted(id, .ignored, round), at: now) }
             nodeGroup.recordGrant(of: ticket.kind, for: record.key, by: id)
             deliver(grant: .voted(id, vote, round), of: id, to: record, at: now)
+        } else if ticket.kind == .probeHolder {
+            let vote = discounting(vote, of: id, onProbeOf: record, at: now)
+            step(record, .voted(id, vote, round), at: now)
         } else {
             step(record, .voted(id, vote, round), at: now)
         }

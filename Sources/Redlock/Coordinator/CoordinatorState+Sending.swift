@@ -25,6 +25,7 @@ extension CoordinatorState {
                 leases.track(release, of: record)
             }
         }
+        if case .extend = request, !record.loopState.machine.isInDoubt { record.loopState.nodesWithRestoredKey = .empty }
         let ticket = NodeTicket(request.ticketKind(isShared: record.isShared), lease: id, round: round.number)
         if ticket.kind.takesLock {
             record.loopState.footprint = TokenFootprint(requestedIn: round, from: nodes)
@@ -90,27 +91,6 @@ extension CoordinatorState {
         var open = nodes
         for node in nodes where nodeGroup.nodes[node.index].keepsEverybodyOut(at: now) { open.remove(node) }
         return open
-    }
-
-    /// Writes a rollback behind the request that it undoes, on each `AbandonedConnection` that has that request.
-    ///
-    /// A holder's release isn't written twice, because the second copy would find the lock gone. The connection is aborted instead.
-    private func undoAbandonedRequests(with release: PendingRelease, of record: LeaseRecord) {
-        guard let id = record.loopState.id else { return }
-        let ticket = NodeTicket(.release, lease: id, round: release.number.number)
-        for node in record.loopState.nodesWithAbandonedRequest {
-            let client = nodeGroup.nodes[node.index]
-            guard let connection = client.link.abandoned, connection.awaitsRollback(of: id, requestedIn: release.footprint.firstRound)
-            else { continue }
-            if release.wasHeld {
-                connection.abort()
-                continue
-            }
-            var batch = nodeGroup.batch.emptied()
-            batch.append(releaseOf: release.token, key: record.key, isShared: record.isShared, to: NodeSet([node]), ticket)
-            if let voter = client.endpoint.voter { batch.address(to: voter) }
-            connection.write(batch)
-        }
     }
 
     /// Adds a lease's releases to the batch again for the nodes that have rejected them, if that is due.

@@ -32,10 +32,12 @@ struct LeaseLoopState {
     var waitsSince: Int64?
     /// The nodes that refused the latest request because the key belongs to another program: it never expires, or is no string.
     var nodesWithForeignKey = NodeSet.empty
-    /// The nodes that may still get a request for the lock, over a connection that was replaced.
-    var nodesWithAbandonedRequest = NodeSet.empty
     /// The nodes on which an extension has restored the key, and no accepted extension has shown yet that this was harmless.
     var nodesWithRestoredKey = NodeSet.empty
+    /// The nodes that may still get a request for the lock, over a connection that was replaced.
+    var nodesWithAbandonedRequest = NodeSet.empty
+    /// The released tokens that such requests may have.
+    var abandonedTokens: [LockToken] = []
     /// The value of the lock's key when a node last reported it, from which the `contended` error names the holder.
     var blockingValue: [UInt8]?
     /// Nil once the coordinator has accepted the request.

@@ -20,6 +20,9 @@ extension LeaseMachine {
         return holding.continuity.storing.contains(node)
     }
 
+    /// Whether the lease is held, and a lost key still leaves open whether another client has held the lock (C20).
+    package var isInDoubt: Bool { if case .held(let holding) = state { holding.continuity.isInDoubt } else { false } }
+
     /// Records what a vote says about the lease's key on that node, even if the vote's round is already decided.
     func trackKey(after vote: Vote, of node: NodeID, in round: RoundID, _ holding: inout Holding, at now: Instant) {
         switch vote {

@@ -26,12 +26,15 @@ extension Deployment {
     func reopen(job name: String) async throws -> Bool {
         // Most locks are no jobs, and must be released even if the nodes are paused or deny the record.
         let commands = [["GET", prefix + JobRecord.namePrefix + name].asBytes, ["TIME"].asBytes]
-        let answers = await NodeConnections(self).queryUnchecked { node, _ throws(NodeFault) in
+        let answers = await NodeConnections(self).queryUnchecked { node, _ throws(NodeFault) -> (record: JobRecord, timeMs: Int64)? in
             let replies = try await node.replies(to: commands)
-            guard case .bulk(let value) = replies[0], let time = replies[1].serverTime else { return false }
-            return JobRecord(value: value)?.isClosed(at: time.wholeMilliseconds) == true
+            guard case .bulk(let value) = replies[0], let time = replies[1].serverTime else { return nil }
+            return JobRecord(value: value).map { ($0, time.wholeMilliseconds) }
         }
-        guard answers.contains(where: { (try? $0.get()) == true }) else { return false }
+        let copies = answers.compactMap { try? $0.get() }
+        guard let timeMs = copies.first?.timeMs, JobRecord.merged(copies.map(\.record), at: timeMs)?.isClosed(at: timeMs) == true else {
+            return false
+        }
         guard case .changed = try await change(job: name, .reopen) else { return false }
         return true
     }

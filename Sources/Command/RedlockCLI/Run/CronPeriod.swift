@@ -63,9 +63,11 @@ struct CronPeriod: Sendable, Hashable {
 
     /// How long the lock stays taken after a run that begins at a time since 1970-01-01 00:00 UTC.
     ///
-    /// Without `--at`, a start may be anywhere in its period, and so just before the end.
+    /// Without `--at`, a start may be anywhere in its period, so a run near the boundary may be late or early. Its cooldown must
+    /// neither end at once, nor reach the next start.
     func cooldown(at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> Duration {
-        max(remainder(at: time, utcOffset: utcOffset), isStartKnown ? .zero : length / 2)
+        let remainder = remainder(at: time, utcOffset: utcOffset)
+        return isStartKnown ? remainder : min(max(remainder, length / 2), length - lead)
     }
 
     /// Whether a completed run makes a start at `time` needless, even if the nodes lack its cooldown.

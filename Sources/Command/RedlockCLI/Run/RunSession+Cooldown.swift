@@ -17,6 +17,8 @@ extension RunSession {
         do {
             try await lease.storeCooldown(within: limit)
         } catch {
+            // Another run has left a cooldown of its own.
+            if case .cooldown? = error.cause { return }
             let reason = error.code == .cancelled ? "a signal has ended the wait for the nodes" : error.message
             RunMessages.log("the cooldown of \(request.name) may not be stored, so another machine may run the command again: \(reason)")
         }

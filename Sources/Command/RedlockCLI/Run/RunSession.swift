@@ -36,6 +36,7 @@ final class RunSession: @unchecked Sendable {
     var lossExplanation: String
     private var isLost = false
     private var letsLockExpire = false
+    private var hasReportedLossAtRelease = false
     private var hasAnnouncedLeftovers = false
     private(set) var outcome: RunMachine.Outcome?
     private var isOver = false
@@ -91,6 +92,8 @@ final class RunSession: @unchecked Sendable {
                 await lease.releaseUnused()
             } else if request.leavesCooldown {
                 await lease.release()
+                // Storing the cooldown may take minutes.
+                reportLossAtRelease()
                 // A command that was ended for a lost lock has not done its work.
                 if machine.hasEndedUnderLock, !isLost { await storeCooldown(of: lease) }
             } else if request.configuration.waitsForRelease {
@@ -107,10 +110,13 @@ final class RunSession: @unchecked Sendable {
 
     /// Fails a run whose release has shown that the lock was gone. A job's record keeps its completion, because the work is done.
     private func reportLossAtRelease() {
-        guard lease?.wasMissingAtRelease == true else { return }
-        if request.configuration.waitsForRelease, outcome?.signal == nil { outcome = .status(ExitStatus.lost) }
+        guard lease?.wasMissingAtRelease == true, !hasReportedLossAtRelease else { return }
+        hasReportedLossAtRelease = true
+        let fails = request.configuration.waitsForRelease
+        if fails, outcome?.signal == nil { outcome = .status(ExitStatus.lost) }
         RunMessages.log(
-            "the lock on \(request.name) was gone before the command ended, so another may have run at the same time; run `redlock doctor`")
+            "\(fails ? "" : "warning: ")the lock on \(request.name) was gone before the command ended, "
+                + "so another may have run at the same time; run `redlock doctor`")
     }
 
     /// How long the process stays to repeat a release. It outlasts a short fault, and does not hold up a script for a long one.
