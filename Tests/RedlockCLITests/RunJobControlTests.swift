@@ -184,8 +184,16 @@ extension EndToEnd {
                 let worker = try await shell.pid(in: "worker")
                 try shell.type(front + "\n")
                 _ = try await shell.pid(in: "front")
-                try shell.type("\u{3}")
-                try await eventually("a prompt after Ctrl-C") { shell["screen"].contains(#/(?s)\^C.*locked> /#) }
+                // Readline overlooks a signal that arrives between its prompt and its first read, so Ctrl-C may have to be repeated.
+                var repeatAt = ContinuousClock.now
+                try await eventually("a prompt after Ctrl-C") {
+                    if shell["screen"].contains(#/(?s)\^C.*locked> /#) { return true }
+                    if .now >= repeatAt {
+                        try shell.type("\u{3}")
+                        repeatAt = .now + .seconds(10)
+                    }
+                    return false
+                }
                 try shell.type("exit\n")
                 try await shell.wait(for: "\n", in: "status")
                 #expect(shell["status"] == "130\n")

@@ -21,7 +21,7 @@ import Testing
     ) async throws {
         let job = Task {
             try await redlock.every(.seconds(86_400), "report", offset: Self.offset) {
-                // A task of its own, because the work is to complete even if the lock is lost.
+                // A task of its own, because the work is to finish even if the lock is lost.
                 try await Task { try await work() }.value
                 runs.value.add(1, ordering: .relaxed)
             }
@@ -35,19 +35,20 @@ import Testing
     private static let offset = Duration.nanoseconds(System.wallClock())
 
     @Test(arguments: LongChecks.cases([FailoverDeployment.Kind.address, .sentinel]), LongChecks.cases([false, true]))
-    func `a crash that loses the record repeats no run`(kind: FailoverDeployment.Kind, crashesDuringRun: Bool) async throws {
+    func `a crash that loses the record repeats no completed run`(kind: FailoverDeployment.Kind, crashesDuringRun: Bool) async throws {
         try await FailoverDeployment.with(kind) { node in
             try await withClients([node.url], maxTTL: .seconds(5)) { mine, theirs in
                 try await node.admit()
                 let (myRuns, theirRuns) = (Counter(), Counter())
+                var isRetried = false
                 let former = try await node.primary()
                 let crash: @Sendable () async throws -> Void = {
                     // As if the record had not been replicated.
                     try await former.perform("DEL", Self.key)
                     try await node.crash()
                 }
-                try await withJob(on: mine, myRuns, work: { if crashesDuringRun { try await crash() } }) {
-                    try await eventually("the first run", within: .seconds(90)) { myRuns.count == 1 }
+                try await withJob(on: mine, myRuns, work: { if crashesDuringRun, myRuns.count == 0 { try await crash() } }) {
+                    try await eventually("the first run", within: .seconds(90)) { myRuns.count >= 1 }
                     if !crashesDuringRun {
                         try await eventually("the completion") { try await former.cli("GET", Self.key).contains(" completed ") }
                         try await crash()
@@ -58,10 +59,14 @@ import Testing
                             Issue.record("the new primary has no record after its pause")
                             return
                         }
-                        #expect(record.state == .completed && record.attempt == 1)
+                        guard record.state != .completed || record.attempt != 1 else { return }
+                        // A slow failover costs the run its lock. That run has not completed, and gets a second attempt.
+                        #expect(crashesDuringRun && mine.statistics.lost > 0)
+                        isRetried = true
+                        try await eventually("the second attempt", within: .seconds(90)) { myRuns.count + theirRuns.count >= 2 }
                     }
                 }
-                #expect(myRuns.count == 1 && theirRuns.count == 0)
+                if !isRetried { #expect(myRuns.count == 1 && theirRuns.count == 0) }
             }
         }
     }

@@ -47,7 +47,7 @@ private func impaired(_ node: Int, _ impairment: Impairment, from: Int64, until:
 
     @Test("An eviction or a flush breaks no assumption, and impairs its nodes like a restart", arguments: [FaultKind.evict, .flushall])
     func lostKeys(kind: FaultKind) {
-        let expected = [impaired(2, .restarting, from: 10, until: second(22))]
+        let expected = [impaired(2, .restarting, from: 10, until: second(22)), Operation(at: second(10), .keysMayVanish)]
         #expect(Impairments.of([fault(kind, nodes: [2], from: 10, until: 20)], in: plan) == expected)
     }
 
