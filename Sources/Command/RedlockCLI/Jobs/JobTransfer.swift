@@ -66,7 +66,8 @@ struct JobTransfer {
         guard let first = lost.first else { return }
         let others = lost.count > 1 ? " and \(lost.count - 1) more" : ""
         throw refusal(
-            "the nodes lack what it knows of \(Escaping.name(first.job.name))\(others)", remedy: "import it first, or export to a new file")
+            "the nodes lack what it knows of \(Escaping.name(first.job.name))\(others)",
+            remedy: "export to a new file, or import this one first if it belongs to this prefix")
     }
 
     /// The prefix as an operator writes it, without a voter's tag.
