@@ -66,6 +66,25 @@ struct WatchEvidenceTests {
         #expect(found == ["held old", "released old", "granted frozen", "ended frozen"])
     }
 
+    @Test(arguments: [3.5, 4.4]) func `a reservation and its claim are one grant, with the token of the claim`(claimedAt: Double) {
+        var model = WatchModel(nodes: ["a"])
+        let events = model.watch(for: .seconds(9)) { time in
+            var node = LockSnapshot.holding(lockValue("heir", number: 2), counter: 9)
+            if time < .seconds(claimedAt) { node = .holding(lockValue("heir", number: 1), left: .seconds(4.5) - time, counter: 8) }
+            if time < .seconds(2.5) { node = .holding(Self.old, counter: 7, waiters: [.init("heir")]) }
+            return ReadingBatch(at: time, [LockReading("x", [node])])
+        }
+        #expect(events.stories == ["held old", "released old", "granted heir"])
+        #expect(events.last?.fencingToken == 9 && model.locks.values.map(\.grants) == [1])
+    }
+
+    @Test func `a waiter whose ttl is as short as a reservation's is shown once it has extended its key`() {
+        let found = stories(for: 5) { time in
+            [time < 2.5 ? .holding(Self.old, waiters: [.init("brief")]) : .holding(lockValue("brief"), left: .seconds(1.5))]
+        }
+        #expect(found == ["held old", "released old", "granted brief"])
+    }
+
     @Test func `a dead reader is named while the others go on`() {
         let found = stories(for: 45) { time in
             var node = LockSnapshot.sharing(["alive"], left: .seconds(30))

@@ -60,6 +60,8 @@ struct Tenure: Sendable {
     private var mayHaveBeenErased = false
     /// The latest time at which the holder's keys on a minority expire, as of the first read that found no quorum.
     private var remnantEnd: Duration?
+    /// The event of the grant, until it is reported. It waits while the key may be a reservation, which no caller ever holds.
+    var unreportedGrant: WatchEvent?
 
     /// The ttl of a reservation (Protocol.md#reservations), with twice the margin that a node that fails over adds.
     private static let longestReservation = (HandoverPolicy.reservationTTL + FailoverTiming.greatestLead * 2).duration
@@ -71,6 +73,14 @@ struct Tenure: Sendable {
     private var margin: Duration { DriftBound.slewOnly.allowance(for: Nanoseconds(longest)).duration }
     /// The least movement of an expiry that is no error of measurement. An extension moves it by about a third of the ttl.
     private var leastMovement: Duration { longest / 10 }
+
+    var mayBeReservation: Bool { hasWaited && !isExtended && left != nil && longest <= Self.longestReservation }
+
+    /// Whether this seems to have been a reservation, which its client has replaced with the lock itself.
+    func isClaimed(by holder: LockReading.Holder) -> Bool {
+        guard mayBeReservation, let left = holder.left, left > Self.longestReservation else { return false }
+        return LockValue(holder.value).name == LockValue(value).name
+    }
 
     init(_ holder: LockReading.Holder, of lock: LockReading, at moment: Moment, hasWaited: Bool) {
         value = holder.value
@@ -142,6 +152,6 @@ struct Tenure: Sendable {
     private var endingByExpiry: Ending {
         if isExtended { return .expired }
         if isShare { return .unknown(.share) }
-        return hasWaited && longest <= Self.longestReservation ? .unknown(.reservation) : .expired
+        return mayBeReservation ? .unknown(.reservation) : .expired
     }
 }

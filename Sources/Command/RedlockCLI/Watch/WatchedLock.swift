@@ -55,14 +55,19 @@ struct WatchedLock: Sendable {
 
         let hadCooldown = cooldown != nil
         var endings = endTenures(in: batch)
-        var events = follow(cooldownIn: batch, endings: &endings, isDiscovered: isDiscovered)
-        events.insert(contentsOf: endings.map { event(for: $0.ending, of: $0.tenure, at: batch.date) }, at: 0)
-        events += beginTenures(in: batch, hasWaited: !isNew && !previous.waiters.isEmpty, isDiscovered: isDiscovered)
+        var events = endings.compactMap(\.tenure.unreportedGrant)
+        let cooldownEvents = follow(cooldownIn: batch, endings: &endings, isDiscovered: isDiscovered)
+        events += endings.map { event(for: $0.ending, of: $0.tenure, at: batch.date) } + cooldownEvents
+        beginTenures(in: batch, hasWaited: !isNew && !previous.waiters.isEmpty, isDiscovered: isDiscovered)
+        for index in tenures.indices where !tenures[index].mayBeReservation {
+            if let grant = tenures[index].unreportedGrant.take() { events.append(grant) }
+        }
         if isSplit, !wasSplit { events.append(event(.contended, next.summary, at: batch.date)) }
         let hasRisen = previous.fencingToken.map { next.fencingToken ?? 0 > $0 } ?? false
         if next.verdict == .free, previous.verdict == .free, !hadCooldown, hasRisen {
             events.append(grant("granted and released between two looks", isDiscovered: false, at: batch.date))
         }
+        grants += events.count { $0.event == .lock(.granted) }
         return events
     }
 
@@ -76,11 +81,14 @@ struct WatchedLock: Sendable {
         readersMarker = marker
 
         let holders = Dictionary(reading.holders.map { ($0.value, $0) }) { first, _ in first }
+        let newcomers = newHolders
         var remaining: [Tenure] = []
         var endings: [Ended] = []
         for var tenure in tenures {
             if let holder = holders[tenure.value] {
                 tenure.see(holder, of: reading, at: batch.moment)
+            } else if newcomers.contains(where: tenure.isClaimed) {
+                continue
             } else if let ending = tenure.miss(
                 in: reading, at: batch.moment, isForced: isForced(tenure, in: batch), isSplitSettled: isSplit)
             {
@@ -99,13 +107,17 @@ struct WatchedLock: Sendable {
         return readersForcedAt.map { $0 > tenure.since && $0 >= tenure.seenAt.upperBound } ?? false
     }
 
-    private mutating func beginTenures(in batch: ReadingBatch, hasWaited: Bool, isDiscovered: Bool) -> [WatchEvent] {
+    private var newHolders: [LockReading.Holder] {
         let known = Set(tenures.map(\.value))
-        return reading.holders.filter { !known.contains($0.value) }.map { holder in
-            let tenure = Tenure(holder, of: reading, at: batch.moment, hasWaited: hasWaited)
-            tenures.append(tenure)
+        return reading.holders.filter { !known.contains($0.value) }
+    }
+
+    private mutating func beginTenures(in batch: ReadingBatch, hasWaited: Bool, isDiscovered: Bool) {
+        for holder in newHolders {
+            var tenure = Tenure(holder, of: reading, at: batch.moment, hasWaited: hasWaited)
             let detail = "\(isDiscovered ? "held" : "granted")\(tenure.isShare ? " as a reader" : "") \(onNodes)"
-            return grant(detail, isDiscovered: isDiscovered, at: batch.date).naming(tenure)
+            tenure.unreportedGrant = grant(detail, isDiscovered: isDiscovered, at: batch.date).naming(tenure)
+            tenures.append(tenure)
         }
     }
 
@@ -142,9 +154,8 @@ struct WatchedLock: Sendable {
         return "on \(NodeShare(nodes, of: reading.snapshots.count))"
     }
 
-    private mutating func grant(_ detail: String, isDiscovered: Bool, at date: Date) -> WatchEvent {
-        if !isDiscovered { grants += 1 }
-        return event(isDiscovered ? .held : .granted, detail, at: date)
+    private func grant(_ detail: String, isDiscovered: Bool, at date: Date) -> WatchEvent {
+        event(isDiscovered ? .held : .granted, detail, at: date)
     }
 
     private func event(for ending: Tenure.Ending, of tenure: Tenure, at date: Date) -> WatchEvent {
