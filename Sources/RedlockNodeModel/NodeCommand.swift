@@ -35,8 +35,8 @@ package enum NodeCommand: Hashable, Sendable {
     case setIfEqual(LockKey, token: LockToken, ttl: Int64?)
     /// `SET key cooldown IFEQ token PX ttl`: a release without a script that keeps the lock taken.
     case coolDownIfEqual(LockKey, token: LockToken, ttl: Int64, cooldown: String)
-    /// The acquire script. `hint` and `clamp` are in microseconds.
-    case acquire(LockKey, token: LockToken, ttl: Int64, hint: Int64, clamp: Int64, fenceTTL: Int64)
+    /// The acquire script. `hint` and `clamp` are in microseconds. `floor` is the name whose counter is the floor.
+    case acquire(LockKey, token: LockToken, ttl: Int64, hint: Int64, clamp: Int64, fenceTTL: Int64, floor: LockKey? = .floor(of: ""))
     case raise(LockKey, token: LockToken, fence: UInt64, fenceTTL: Int64)
     case extend(LockKey, token: LockToken, ttl: Int64, keeping: ExtendedCounter? = nil)
     /// The release script. `member` is the lease's name in the wait queue, if it has waited. `rest` is the time after
@@ -47,6 +47,7 @@ package enum NodeCommand: Hashable, Sendable {
     case acquireShared(LockKey, token: LockToken, ttl: Int64)
     case extendShared(LockKey, token: LockToken, ttl: Int64)
     case releaseShared(LockKey, token: LockToken, member: LockToken?, rest: Int64? = nil)
+    case sweep(CounterSweep)
 
     case get(NodeKey)
     case pttl(NodeKey)
@@ -59,7 +60,7 @@ package enum NodeCommand: Hashable, Sendable {
     /// other commands.
     package var subject: (key: LockKey, releasedToken: LockToken?)? {
         switch self {
-        case .setIfAbsent(let key, let token, _), .setIfEqual(let key, let token, _), .acquire(let key, let token, _, _, _, _),
+        case .setIfAbsent(let key, let token, _), .setIfEqual(let key, let token, _), .acquire(let key, let token, _, _, _, _, _),
             .raise(let key, let token, _, _), .extend(let key, let token, _, _), .release(let key, let token, _, _, _),
             .acquireShared(let key, let token, _), .extendShared(let key, let token, _), .releaseShared(let key, let token, _, _),
             .coolDownIfEqual(let key, let token, _, _):

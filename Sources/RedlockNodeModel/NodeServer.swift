@@ -197,6 +197,7 @@ package struct NodeServer {
             guard let script = Self.scripts[words.text(1)], (1...2).contains(keyCount) else { return nil }
             let argv = arguments.dropFirst(3 + Int(keyCount))
             guard !argv.isEmpty else { return nil }
+            if script == LockScripts.sweep { return sweep(Words(argv), floorKey: words.text(3)) }
             return command(running: script, on: LockKey(words.text(3)), Words(argv))
         default: return nil
         }
@@ -209,7 +210,7 @@ package struct NodeServer {
         case LockScripts.acquire:
             return .acquire(
                 key, token: token, ttl: argv.number(1), hint: argv.number(2), clamp: argv.number(3),
-                fenceTTL: argv.number(4))
+                fenceTTL: argv.number(4), floor: Self.lock(ofCounter: argv.text(5)))
         case LockScripts.raise:
             return .raise(key, token: token, fence: UInt64(clamping: argv.number(1)), fenceTTL: argv.number(2))
         case LockScripts.extend:
@@ -221,7 +222,8 @@ package struct NodeServer {
             let request = QueuedRequest(
                 member: self.token(argv.bytes(2)), since: argv.number(3), listens: kind % 2 == 1,
                 token: token, ttl: argv.number(1), hint: argv.number(6), clamp: argv.number(7),
-                fenceTTL: argv.number(8), isShared: kind == 2 || kind == 3, wantsProof: kind == 5)
+                fenceTTL: argv.number(8), floor: Self.lock(ofCounter: argv.text(9)), isShared: kind == 2 || kind == 3, wantsProof: kind == 5
+            )
             return .enqueue(key, request, insteadOf: optionalToken(argv.bytes(4)))
         case LockScripts.acquireShared: return .acquireShared(key, token: token, ttl: argv.number(1))
         case LockScripts.extendShared: return .extendShared(key, token: token, ttl: argv.number(1))
@@ -232,6 +234,12 @@ package struct NodeServer {
                 ? .releaseShared(key, token: token, member: member, rest: delay)
                 : .release(key, token: token, member: member, rest: delay, cooldown: argv.text(3))
         }
+    }
+
+    private func sweep(_ argv: Words, floorKey: String) -> NodeCommand? {
+        guard let floor = Self.lock(ofCounter: floorKey) else { return nil }
+        let locks = (0..<argv.count).dropFirst(3).map { LockKey(argv.text($0)) }
+        return .sweep(CounterSweep(locks, floor: floor, hint: argv.number(0), lead: argv.number(1), fenceTTL: argv.number(2)))
     }
 
     /// Arguments of a command by position. A missing or malformed argument reads as empty, or as 0.
@@ -246,10 +254,12 @@ package struct NodeServer {
         func number(_ index: Int) -> Int64 { Int64(text(index)) ?? 0 }
     }
 
-    private static func key(_ name: String) -> NodeKey {
+    private static func key(_ name: String) -> NodeKey { lock(ofCounter: name).map(NodeKey.fence) ?? .lock(LockKey(name)) }
+
+    /// The lock whose fencing counter has this key; nil for any other key.
+    private static func lock(ofCounter name: String) -> LockKey? {
         let prefix = "\(LockKey.fencePrefix)"
-        return name.utf8.starts(with: prefix.utf8)
-            ? .fence(LockKey(String(name.unicodeScalars.dropFirst(prefix.count)))) : .lock(LockKey(name))
+        return name.utf8.starts(with: prefix.utf8) ? LockKey(String(name.unicodeScalars.dropFirst(prefix.count))) : nil
     }
 
     private mutating func exists(_ name: String, at now: Instant) -> Bool {

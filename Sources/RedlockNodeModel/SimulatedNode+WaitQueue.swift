@@ -22,12 +22,14 @@ package struct QueuedRequest: Hashable, Sendable {
     package var clamp: Int64
     /// The ttl of the fencing counter, in milliseconds.
     package var fenceTTL: Int64
+    /// The name whose counter is the floor.
+    package var floor: LockKey?
     /// When the entry expires unless the waiter renews it, in milliseconds of the node's wall clock.
     package internal(set) var aliveUntil: Int64 = 0
 
     package init(
         member: LockToken, since: Int64, listens: Bool, token: LockToken, ttl: Int64, hint: Int64 = 0, clamp: Int64 = 0,
-        fenceTTL: Int64 = 0, isShared: Bool = false, wantsProof: Bool = false
+        fenceTTL: Int64 = 0, floor: LockKey? = .floor(of: ""), isShared: Bool = false, wantsProof: Bool = false
     ) {
         self.member = member
         self.since = since
@@ -37,6 +39,7 @@ package struct QueuedRequest: Hashable, Sendable {
         self.hint = hint
         self.clamp = clamp
         self.fenceTTL = fenceTTL
+        self.floor = floor
         self.isShared = isShared
         self.wantsProof = wantsProof
     }
@@ -185,7 +188,7 @@ extension SimulatedNode {
     private mutating func grant(_ key: LockKey, to waiter: QueuedRequest, at now: Instant) -> UInt64 {
         var fence: UInt64 = 0
         if waiter.hint > 0 {
-            fence = proposeFence(key, hint: waiter.hint, clamp: waiter.clamp, fenceTTL: waiter.fenceTTL, at: now)
+            fence = proposeFence(key, hint: waiter.hint, clamp: waiter.clamp, fenceTTL: waiter.fenceTTL, floor: waiter.floor, at: now)
         }
         if waiter.isShared {
             addReader(key, waiter.token, ttl: waiter.ttl, at: now)

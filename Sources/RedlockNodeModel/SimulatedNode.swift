@@ -68,10 +68,10 @@ package struct SimulatedNode: Sendable {
             guard value == .token(token) else { return value == .list ? .wrongType : .null }
             if let ttl { store(.lock(key), .token(token), ttl: ttl, at: now) } else { keys[.lock(key)] = nil }
             return .ok
-        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL):
+        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, let floor):
             if let holder = entry(.lock(key), at: now) { return Self.refusal(because: holder, at: now) }
             store(.lock(key), .token(token), ttl: ttl, at: now)
-            return .integer(Int64(proposeFence(key, hint: hint, clamp: clamp, fenceTTL: fenceTTL, at: now)))
+            return .integer(Int64(proposeFence(key, hint: hint, clamp: clamp, fenceTTL: fenceTTL, floor: floor, at: now)))
         case .raise(let key, let token, let fence, let fenceTTL):
             guard entry(.lock(key), at: now)?.value == .token(token) else { return .integer(0) }
             storeCounter(key, max(counter(key, at: now), fence), ttl: fenceTTL, at: now)
@@ -92,6 +92,8 @@ package struct SimulatedNode: Sendable {
             return extendShared(key, token, ttl: ttl, at: now)
         case .releaseShared(let key, let token, let member, let delay):
             return releaseShared(key, token, member, keepingFor: delay, at: now)
+        case .sweep(let arguments):
+            return sweep(arguments, at: now)
         case .get(let key):
             guard let value = entry(key, at: now)?.value else { return .null }
             return value == .list ? .wrongType : .value(value)
@@ -154,21 +156,22 @@ package struct SimulatedNode: Sendable {
         .integer(-1 - pttl(of: holder, at: now))
     }
 
-    /// Proposes and stores a fencing token that is larger than the counter. Within that limit, it is the hint, moved to
-    /// within `clamp` of the node's clock.
-    mutating func proposeFence(_ key: LockKey, hint: Int64, clamp: Int64, fenceTTL: Int64, at now: Instant) -> UInt64 {
+    /// Proposes and stores a fencing token that is larger than the counter and the floor. Within that limit, it is the hint,
+    /// moved to within `clamp` of the node's clock.
+    mutating func proposeFence(_ key: LockKey, hint: Int64, clamp: Int64, fenceTTL: Int64, floor floorKey: LockKey?, at now: Instant)
+        -> UInt64
+    {
         let nowMicroseconds = now.nanoseconds / 1_000
         let clampedHint = max(nowMicroseconds - clamp, min(hint, nowMicroseconds + clamp))
-        let proposal = max(counter(key, at: now) + 1, UInt64(clampedHint))
+        let floor = floor(floorKey, hint: hint, fenceTTL: fenceTTL, at: now)
+        let proposal = max(counter(key, at: now) + 1, floor + 1, UInt64(clampedHint))
         storeCounter(key, proposal, clamp: clamp, ttl: fenceTTL, at: now)
         return proposal
     }
 
     /// Stores a fencing counter. If the counter is more than `clamp` ahead of the node's clock, its ttl begins only
     /// when the clock has caught up.
-    private mutating func storeCounter(
-        _ key: LockKey, _ counter: UInt64, clamp: Int64 = 0, ttl: Int64, at now: Instant
-    ) {
+    mutating func storeCounter(_ key: LockKey, _ counter: UInt64, clamp: Int64 = 0, ttl: Int64, at now: Instant) {
         let aheadMicroseconds = Int64(clamping: counter) - now.nanoseconds / 1_000 - clamp
         let aheadMilliseconds = max(0, (aheadMicroseconds + 999) / 1_000)
         store(.fence(key), .counter(counter), ttl: ttl + aheadMilliseconds, at: now)

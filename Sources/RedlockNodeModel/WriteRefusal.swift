@@ -55,6 +55,9 @@ extension SimulatedNode {
         case .acquireShared:
             var trial = self
             return trial.apply(command, at: now) == .integer(1) ? .growing : nil
+        case .sweep:
+            var trial = self
+            return trial.apply(command, at: now) == .integer(0) ? nil : .inPlace
         case .release(let key, let token, let member, _, _):
             if holder == .token(token) || isQueued(key, token, member, at: now) { return .inPlace }
             return holder == .shared ? FirstWrite(needsMemory: false, replyIfRefused: .integer(0)) : nil

@@ -26,6 +26,18 @@ import Testing
         }
     }
 
+    @Test func `a user who may not use the floor still locks, and its counters stay`() async throws {
+        try await withRedisFleet(1) { fleet in
+            try await fleet[0].perform("ACL", "SETUSER", "narrow", "on", ">secret", "~r/*", "~redlock.*:r/*", "&*", "+@all")
+            let narrow = fleet[0].url.replacing("://", with: "://narrow:secret@")
+            for (url, name) in [(narrow, "r/kept"), (fleet[0].url, "r/swept")] {
+                _ = try await withRedlock([url]) { try await $0.withLock(name) { $0.fencingToken } }
+            }
+            try await eventually("the sweep") { try await fleet[0].cli("EXISTS", "redlock.fence:r/swept") == "0" }
+            #expect(try await fleet[0].cli("EXISTS", "redlock.fence:r/kept", "redlock.fence:redlock.floor") == "2")
+        }
+    }
+
     /// If counters differ, a second round is needed, and the largest wins.
     @Test func `a counter that is ahead on one node is agreed on before the token is handed out`() async throws {
         try await withRedisFleet(3) { fleet in

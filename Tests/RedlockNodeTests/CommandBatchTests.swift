@@ -9,6 +9,7 @@ import Testing
 @Suite("CommandBatch", .takesTurns)
 struct CommandBatchTests {
     static let token = LockToken(high: 0x0123_4567_89AB_CDEF, low: 0xFEDC_BA98_7654_3210)
+    static let floor = "redlock.fence:redlock.floor"
     static let digits = "0123456789abcdeffedcba9876543210"
     static let fences = FencingParameters(quarantine: .seconds(60))
     static let all = NodeSet.all(3)
@@ -42,13 +43,13 @@ struct CommandBatchTests {
                 == "*6\r\n$3\r\nSET\r\n$9\r\norders/42\r\n$32\r\n\(Self.digits)\r\n$2\r\nNX\r\n$2\r\nPX\r\n$5\r\n10000\r\n")
     }
 
-    @Test("a fenced acquire is EVALSHA with lock and counter, token, ttl, hint, clamp and the counter's ttl")
+    @Test("a fenced acquire is EVALSHA with lock and counter, token, ttl, hint, clamp, the counter's ttl and the floor")
     func fencedAcquire() {
         #expect(
             Self.batch(.acquire(token: Self.token, ttl: .milliseconds(1_500), fencing: true), hint: 1_763_700_000_123_456)
                 == Self.command(
                     "EVALSHA", LockScripts.acquire.digest, "2", "orders/42", "redlock.fence:orders/42", Self.digits, "1500",
-                    "1763700000123456", "1000000", "600000"))
+                    "1763700000123456", "1000000", "600000", Self.floor))
     }
 
     @Test("a raise is EVALSHA with token, fence and the counter's ttl")
@@ -128,7 +129,7 @@ struct CommandBatchTests {
         }
         #expect(
             String(buffer: batch.buffer) == Self.command("SET", "k", value, "NX", "PX", "1000")
-                + call(LockScripts.acquire, "2", "k", "redlock.fence:k", value, "1000", "\(Int64.min)", "1000000", "600000")
+                + call(LockScripts.acquire, "2", "k", "redlock.fence:k", value, "1000", "\(Int64.min)", "1000000", "600000", Self.floor)
                 + call(LockScripts.raise, "2", "k", "redlock.fence:k", value, "7", "600000")
                 + call(LockScripts.extend, "1", "k", value, "1000")
                 + call(LockScripts.release, "1", "k", value))
@@ -156,12 +157,10 @@ struct CommandBatchTests {
             String(buffer: batch.buffer)
                 == Self.command(
                     "EVALSHA", LockScripts.enqueue.digest, "1", "k", value, "1000", member + suffix, "1763700000123", "", "0", "0",
-                    "1000000",
-                    "600000")
+                    "1000000", "600000", Self.floor)
                 + Self.command(
                     "EVALSHA", LockScripts.enqueue.digest, "1", "k", value, "1000", member + suffix, "1763700000123", old + suffix, "5",
-                    "5",
-                    "1000000", "600000")
+                    "5", "1000000", "600000", Self.floor)
                 + Self.command("EVALSHA", LockScripts.release.digest, "1", "k", value, member + suffix))
     }
 
@@ -190,7 +189,7 @@ struct CommandBatchTests {
                     Self.batch(.acquire(token: Self.token, ttl: ttl, fencing: true), key: "k", hint: hint, as: form)
                         == Self.command(
                             name, LockScripts.acquire[keyPath: pick], "2", "k", "redlock.fence:k", Self.digits, milliseconds, "\(hint)",
-                            "1000000", "600000"))
+                            "1000000", "600000", Self.floor))
             }
             #expect(
                 Self.batch(.extend(token: Self.token, ttl: ttl), key: "k", as: form)
@@ -200,6 +199,17 @@ struct CommandBatchTests {
                     == Self.command(
                         name, LockScripts.raise[keyPath: pick], "2", "k", "redlock.fence:k", Self.digits, "\(Int64.max)", "600000"))
         }
+    }
+
+    @Test func `each voter gets its tag in the lock, the counter and the floor`() throws {
+        let voters = try #require(ClusterVoter.all(count: 3))
+        var batch = CommandBatch(allocator: ByteBufferAllocator(), keyPrefix: voters[0].tag, hasVoters: true)
+        batch.append(
+            .acquire(token: Self.token, ttl: .seconds(1), fencing: true), key: LockKey("\(voters[0].tag)k"), fences: Self.fences, hint: 5,
+            to: Self.all, Self.ticket)
+        batch.address(to: voters[2])
+        let keys = String(buffer: batch.buffer).split(separator: "\r\n").filter { $0.contains("{") }
+        #expect(keys == ["{voter3-089}k", "redlock.fence:{voter3-089}k", "redlock.fence:{voter3-089}redlock.floor"])
     }
 
     // MARK: - Runs

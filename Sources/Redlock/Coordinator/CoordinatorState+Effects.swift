@@ -33,6 +33,8 @@ extension CoordinatorState {
                 of: record.key, lasting: now - since, roundTrip: record.loopState.machine.queueRoundTrip,
                 atBest: min(nodeGroup.availability.distance, record.loopState.machine.fastestQueueRoundTrip))
         }
+        // A failed attempt leaves counters too.
+        if record.loopState.machine.parameters.fencing, !shutdown.isOver { sweeps.add(record.key, releasedAt: now) }
         if record.loopState.releases.isEmpty { record.loopState.resumeReleaseCall() }
         while !record.loopState.changeRequests.isEmpty {
             record.loopState.resumeChangeCall(with: .failure(error(.notHeld, record, at: now)))

@@ -51,6 +51,7 @@ extension CoordinatorState {
     private mutating func close(at now: Instant) {
         shutdown.stage = .closed
         for request in requests.takeRest() + mailbox.close() { request.refuse(at: now) }
+        sweepCounters(dueBy: .distantFuture)
         nodeGroup.close()
         // Pending releases cannot be sent any more, so their keys expire.
         for record in leases.all {

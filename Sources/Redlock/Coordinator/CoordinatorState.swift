@@ -26,6 +26,7 @@ struct CoordinatorState {
     var requests = RequestQueue()
     var slicer = TimeSlicer()
     var handoverPolicy: HandoverPolicy
+    var sweeps = SweepQueue()
     /// Collects events for the metrics backend; nil without a backend, and after the shutdown.
     var metrics: MetricsCollector?
     var tokens: TokenSource
@@ -82,6 +83,7 @@ struct CoordinatorState {
         beginPostponedAttempts()
         resumeUnblockedLeases()
         nodeGroup.write()
+        sweepCounters(dueBy: now)
         nodeGroup.writePolls(slicer: &slicer)
         nodeGroup.setStake(leases.stake, at: now)
         nodeGroup.reviewHealth(at: now)
@@ -91,6 +93,10 @@ struct CoordinatorState {
         tokens.endTick()
         nodeGroup.health.lateness.recordRun(at: now)
         if slicer.endTick() { yieldToReplies() }
+    }
+
+    mutating func sweepCounters(dueBy instant: Instant) {
+        while let locks = sweeps.takeBatch(at: instant) { nodeGroup.sweepCounters(of: locks) }
     }
 
     /// Lets the queues rest for `TimeSlicer.timeForReads`, so that the event loop reads replies, and then resumes them.
@@ -113,7 +119,7 @@ struct CoordinatorState {
         let fire = { @Sendable [coordinator] in coordinator.enter { $0.handleDeadlines() } }
         guard !timer.fireIfDue(at: now, on: eventLoop, fire) else { return }
         let nextNodeCheck = shutdown.isOver ? .distantFuture : nodeGroup.checkAt
-        let next = min(leases.nextDeadline, nextNodeCheck, shutdown.wakeAt, nextClockReading)
+        let next = min(leases.nextDeadline, nextNodeCheck, shutdown.wakeAt, nextClockReading, sweeps.dueAt)
         // Timers do not count time in which the machine is suspended. Waking every second notices expired leases soon after.
         let longestSleep = leases.openCount > 0 ? .seconds(1) : Nanoseconds(.max)
         timer.set(to: next, at: now, within: longestSleep, on: eventLoop, fire)

@@ -32,9 +32,12 @@ package struct LockKey: Sendable {
     /// patterns for `admittedName`.
     package static let intactMarkerName: StaticString = "redlock.admitted:redlock.intact"
 
+    /// The end of the name whose fencing counter is the floor of a key prefix.
+    private static let floorName: StaticString = "redlock.floor"
+
     /// The error message for a reserved lock name.
     package static let reservedNameMessage =
-        "names that begin with \(fencePrefix), \(waitQueuePrefix), \(queuedRequestsPrefix), \(readersPrefix), \(forcedReleasePrefix) or \(admittedName), or end with \(intactMarkerName), are reserved; choose another name"
+        "names that begin with \(fencePrefix), \(waitQueuePrefix), \(queuedRequestsPrefix), \(readersPrefix), \(forcedReleasePrefix) or \(admittedName), or end with \(intactMarkerName) or \(floorName), are reserved; choose another name"
 
     package let name: String
 
@@ -47,9 +50,14 @@ package struct LockKey: Sendable {
         hash = name.withUTF8 { bytes in bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 } }
     }
 
+    /// The name whose fencing counter is the floor of all locks with this key prefix (Protocol.md#the-floor). As a counter, the
+    /// floor matches the ACL patterns and the hash tag of the other counters.
+    package static func floor(of keyPrefix: String) -> LockKey { LockKey("\(keyPrefix)\(floorName)") }
+
     /// Whether the library uses keys with this name for something else, so it cannot be a lock's name.
     package static func isReserved(_ name: some BidirectionalCollection<UInt8>) -> Bool {
-        hasReservedPrefix(name) || intactMarkerName.withUTF8Buffer { name.reversed().starts(with: $0.reversed()) }
+        func hasSuffix(_ suffix: StaticString) -> Bool { suffix.withUTF8Buffer { name.reversed().starts(with: $0.reversed()) } }
+        return hasReservedPrefix(name) || hasSuffix(intactMarkerName) || hasSuffix(floorName)
     }
 
     package static func hasReservedPrefix(_ name: some Sequence<UInt8>) -> Bool {

@@ -12,7 +12,7 @@ package struct FencingParameters: Hashable, Sendable {
     /// difference of the nodes' clocks (C11b). With S at most Q/4, half of even a short quarantine is left for that
     /// difference.
     package var hintClamp: Nanoseconds
-    /// How long a node keeps an unused fencing counter. Each lock's name takes memory for that long.
+    /// How long a node keeps an unused floor, or a fencing counter that no client sweeps.
     ///
     /// A counter must outlast its lease, because `leader(of:)` and a forced release read the holder's token from it. It is
     /// stored up to Q before the grant, and refreshed up to Q after `counterRefreshAge`.
@@ -24,6 +24,8 @@ package struct FencingParameters: Hashable, Sendable {
     ///
     /// Fencing without clocks would need each token on one node more than a quorum. Of three nodes, none could then be down.
     package var clockTolerance: Nanoseconds
+    /// How far a fencing token can be ahead of a node's clock, if the clocks are within `clockTolerance`.
+    package var greatestLead: Nanoseconds { clockTolerance + hintClamp }
 
     /// Derives the constants from `quarantine`, the time for which a restarted node's votes are ignored.
     package init(quarantine: Nanoseconds) {

@@ -27,6 +27,7 @@ package struct CommandBatch {
     /// The `LockValue.suffix` that follows every token.
     private let suffix: [UInt8]
     private let usesScripts: Bool
+    private let floor: LockKey
     /// What is added to each lock's time to live.
     private let marginMs: Int64
     /// Where the tags of the keys are in `buffer`; nil unless the nodes are `ClusterVoter`s.
@@ -41,9 +42,10 @@ package struct CommandBatch {
     ///   - ttlMargin: how much longer than its ttl each key is to live.
     ///   - hasVoters: whether the batch will be addressed to `ClusterVoter`s.
     package init(
-        allocator: ByteBufferAllocator, holder: String? = nil, usesScripts: Bool = true, ttlMargin: Nanoseconds = .zero,
-        hasVoters: Bool = false
+        allocator: ByteBufferAllocator, keyPrefix: String = "", holder: String? = nil, usesScripts: Bool = true,
+        ttlMargin: Nanoseconds = .zero, hasVoters: Bool = false
     ) {
+        floor = .floor(of: keyPrefix)
         marginMs = ttlMargin.wholeMilliseconds
         tagOffsets = hasVoters ? [] : nil
         buffer = allocator.buffer(capacity: 4096)
@@ -92,6 +94,8 @@ package struct CommandBatch {
     ) {
         let suffix = suffix
         let marginMs = marginMs
+        let floor = floor
+        let floorBytes = floor.name.utf8.count
         switch request {
         case .acquire(let token, let ttl, _) where isShared:
             appendScript(LockScripts.acquireShared, form, key, arguments: 2, to: nodes, ticket) { out in
@@ -108,16 +112,17 @@ package struct CommandBatch {
                 out.bulk(ttl.wholeMilliseconds + marginMs)
             }
         case .acquire(let token, let ttl, fencing: true):
-            appendScript(LockScripts.acquire, form, key, fenced: true, arguments: 5, to: nodes, ticket) { out in
+            appendScript(LockScripts.acquire, form, key, fenced: true, arguments: 6, extraBytes: floorBytes, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds + marginMs)
                 out.bulk(hint)
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
+                out.bulk(LockKey.fencePrefix, key: floor)
             }
         case .enqueue(let token, let ttl, let oldToken, let fencing):
             guard let position else { preconditionFailure("an enqueue request needs a position") }
-            appendScript(LockScripts.enqueue, form, key, arguments: 9, to: nodes, ticket) { out in
+            appendScript(LockScripts.enqueue, form, key, arguments: 10, extraBytes: floorBytes, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds + marginMs)
                 out.bulk(position.member, suffix)
@@ -128,6 +133,7 @@ package struct CommandBatch {
                 out.bulk(fencing ? max(hint, 1) : 0)
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
+                out.bulk(LockKey.fencePrefix, key: floor)
             }
         case .raise(let token, let fence):
             appendScript(LockScripts.raise, form, key, fenced: true, arguments: 3, to: nodes, ticket) { out in
@@ -250,13 +256,14 @@ package struct CommandBatch {
             runs.append(Run(nodes: nodes, bytes: firstByte..<firstByte, tickets: firstTicket..<firstTicket))
         }
         let start = buffer.writerIndex
-        var offsets: (first: Int?, second: Int?) = (nil, nil)
+        var offsets = SIMD3<Int>()
+        var keyCount = 0
         buffer.writeRESP(capacity: capacity) { out in
             body(&out)
             offsets = out.lockNameOffsets
+            keyCount = out.keyCount
         }
-        if let first = offsets.first { tagOffsets?.append(start + first) }
-        if let second = offsets.second { tagOffsets?.append(start + second) }
+        for index in 0..<keyCount { tagOffsets?.append(start + offsets[index]) }
         tickets.append(ticket)
         let last = runs.count - 1
         runs[last].bytes = runs[last].bytes.lowerBound..<buffer.writerIndex

@@ -7,8 +7,9 @@ struct RESPWriter {
     private let capacity: Int
     private let start: UnsafeMutablePointer<UInt8>
     private(set) var count = 0
-    /// Where the names of the command's locks begin: in its first key, and in its second one.
-    private(set) var lockNameOffsets: (first: Int?, second: Int?)
+    /// Where the names of the command's locks begin: in each of its keys, of which there are at most three.
+    private(set) var lockNameOffsets = SIMD3<Int>()
+    private(set) var keyCount = 0
 
     fileprivate init(into memory: UnsafeMutableRawBufferPointer) {
         // Skipping the command is no option: every later reply would be matched with the wrong request.
@@ -37,7 +38,8 @@ struct RESPWriter {
     mutating func bulk(_ prefix: StaticString = "", key: LockKey) {
         header(UInt8(ascii: "$"), prefix.utf8CodeUnitCount + key.name.utf8.count)
         literal(prefix)
-        if lockNameOffsets.first == nil { lockNameOffsets.first = count } else { lockNameOffsets.second = count }
+        lockNameOffsets[keyCount] = count
+        keyCount += 1
         utf8(key.name)
         newline()
     }

@@ -79,6 +79,7 @@ extension LockScripts {
             if holder == token then
               -- A downgrade: the writer becomes a reader that expires no earlier, and waiting readers join it.
               addReader(token, math.max(ttlMs, redis.call('PTTL', lockKey)))
+              \(readFloor)
               \(grant)
               \(handOver)
               pcall(handOver, NO_CALLER, true)
@@ -105,7 +106,7 @@ extension LockScripts {
             addReader(token, ttlMs)
             return 2
             """,
-        digest: "1355599752cdb43d695b292d97efaf500e22925f")
+        digest: "fb47b1bbcfb6d7aab596079f5369346cb5954c2a")
 
     /// The script that removes a reader. The last reader hands the lock over to the first waiter, or deletes the key.
     ///
@@ -140,6 +141,7 @@ extension LockScripts {
             end
 
             -- No reader is left. If the handover fails, the lock must still be released, unless it has a new holder.
+            \(readFloor)
             \(grant)
             \(handOver)
             local succeeded = pcall(handOver, NO_CALLER, false)
@@ -148,7 +150,7 @@ extension LockScripts {
             end
             return 1
             """,
-        digest: "0272e0dff7068915b7d084618259b304330f4c60")
+        digest: "0ba596d87880cdba92b9a39270fa703bdf9cc1fe")
 
     /// A Lua fragment that defines `readersKey` and the functions that maintain the readers of `lockKey`.
     ///

@@ -20,7 +20,7 @@
 /// | Name | Type | Content |
 /// |---|---|---|
 /// | `redlock.line:K` (`queueKey`) | sorted set | the members that wait for lock K, scored by `sinceMs` |
-/// | `redlock.turn:K` (`entriesKey`) | hash | each member's entry, and the field `data` (see below) |
+/// | `redlock.turn:K` (`entriesKey`) | hash | each member's entry, and the fields `data` and `floor` (see below) |
 /// | `redlock.inbox:ID` | channel | the handover messages for one client |
 ///
 /// The scripts derive these names from K, because most releases do not need them. Both keys expire 2 s after a waiter
@@ -47,6 +47,8 @@
 /// The *proof* adds `NOW_US REPLICATION_ID`. With it, the client can rule out a clock step and a spell as a replica
 /// without another request. The replication ID is cached in the field `data` of the entries. That cache cannot go
 /// stale, because a server that becomes a replica replaces all its data, including this field.
+///
+/// The field `floor` has the key of the floor, which a release can't derive from K.
 ///
 /// ## An example
 ///
@@ -96,6 +98,7 @@ extension LockScripts {
             if holder ~= token and holder ~= 'redlock.shared' then return 0 end
 
             \(readerSet)
+            \(readFloor)
             \(grant)
             \(handOver)
             if holder == 'redlock.shared' then
@@ -108,7 +111,7 @@ extension LockScripts {
             if not succeeded and redis.call('GET', lockKey) == holder then redis.call('DEL', lockKey) end
             return 1
             """,
-        digest: "4a98f525e9fb9b3f1e3097918f45ea0175813809")
+        digest: "1985038cee2e39b59ce338b5911b51bb1406d81f")
 
     /// The script that takes a lock if it is available and no waiter is ahead, and otherwise adds or renews the
     /// caller's entry in the wait queue.
@@ -134,6 +137,7 @@ extension LockScripts {
             local hint = ARGV[7] -- '0' without fencing
             local clampUs = ARGV[8]
             local counterTtlMs = ARGV[9]
+            local floorKey = ARGV[10]
 
             \(readHolder)
             \(queueKeys)
@@ -144,7 +148,8 @@ extension LockScripts {
               local POLLING_LIFETIME_MS = 600
               local lifetimeMs = isSubscribed and ENTRY_LIFETIME_MS or POLLING_LIFETIME_MS
               local fencing = hint .. ' ' .. clampUs .. ' ' .. counterTtlMs
-              joinQueue(member, sinceMs, kind, lifetimeMs, ttlMs, fencing, token)
+              local otherFields = hint ~= '0' and floorKey and {'floor', floorKey} or {}
+              joinQueue(member, sinceMs, kind, lifetimeMs, ttlMs, fencing, token, unpack(otherFields))
             end
 
             -- Another library may hold the lock with an empty value, which is not the absent oldToken.
@@ -157,13 +162,14 @@ extension LockScripts {
 
             -- From here on, the lock is free, shared, or held by the token that the caller gives back.
             \(readerSet)
+            \(readFloor)
             \(grant)
             -- A shortcut for the usual case, in which nobody waits: the caller needs no entry.
             local wantsExclusive = kind ~= '2' and kind ~= '3'
             if wantsExclusive and not isShared and redis.pcall('EXISTS', queueKey) == 0 then
               local time = redis.call('TIME')
               local nowUs = time[1] * 1000000 + time[2]
-              local fence = grant(token, ttlMs, false, nowUs, hint, clampUs, counterTtlMs)
+              local fence = grant(token, ttlMs, false, nowUs, hint, clampUs, counterTtlMs, floorKey)
               if fence then return fence == '0' and 1 or tonumber(fence) end
             end
 
@@ -177,7 +183,7 @@ extension LockScripts {
             end
             return handOver(member, hasReaders) or -1
             """,
-        digest: "93f112a85dbeba44794d76eee6a5518e3810812c")
+        digest: "c0becdb70759d4d31d9096252faa98da9448faf8")
 
     // MARK: Fragments
 
@@ -191,9 +197,10 @@ extension LockScripts {
 
     /// A Lua fragment that defines `joinQueue`, which adds or renews an entry in the wait queue. Needs `queueKeys`.
     ///
-    /// The entry stays valid for `lifetimeMs`. `fencing` is its three fields `HINT CLAMP_US COUNTER_TTL_MS`.
+    /// The entry stays valid for `lifetimeMs`. `fencing` is its three fields `HINT CLAMP_US COUNTER_TTL_MS`. Further arguments are
+    /// other fields of the hash, with their values.
     static let joinQueue = """
-        local function joinQueue(member, sinceMs, kind, lifetimeMs, ttlMs, fencing, token)
+        local function joinQueue(member, sinceMs, kind, lifetimeMs, ttlMs, fencing, token, ...)
           local time = redis.call('TIME')
           local nowMs = time[1] * 1000 + math.floor(time[2] / 1000)
           local aliveUntilMs = string.format('%.0f', nowMs + lifetimeMs)
@@ -201,7 +208,7 @@ extension LockScripts {
           redis.call('ZADD', queueKey, 'XX', sinceMs, member)
           -- Without the ACL permission for PEXPIRE, this fails before HSET creates a key that never expires.
           local isNewQueue = redis.call('PEXPIRE', entriesKey, QUEUE_TTL_MS) == 0
-          redis.call('HSET', entriesKey, member, table.concat({kind, aliveUntilMs, ttlMs, fencing, token}, ' '))
+          redis.call('HSET', entriesKey, member, table.concat({kind, aliveUntilMs, ttlMs, fencing, token}, ' '), ...)
           if isNewQueue then redis.call('PEXPIRE', entriesKey, QUEUE_TTL_MS) end
           local wantsProof = kind == '5'
           if wantsProof and (isNewQueue or not redis.call('HGET', entriesKey, 'data')) then
@@ -237,12 +244,12 @@ extension LockScripts {
         """
 
     /// A Lua fragment that defines `grant`, which gives the lock to a token without checking who holds it. Needs
-    /// `readerSet`.
+    /// `readerSet` and `readFloor`.
     ///
     /// `grant` proposes a fencing token as `acquire` does, and returns it as text, or '0' without fencing. It returns
     /// nil and stores nothing if the fencing counter is too large.
     static let grant = """
-        local function grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs)
+        local function grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs, floorKey)
           local counterKey = 'redlock.fence:' .. lockKey
           local isFenced = hint ~= '0'
           local fence = '0'
@@ -251,7 +258,8 @@ extension LockScripts {
             local counter = tonumber(redis.call('GET', counterKey) or '0') or 0
             if not (counter < MAX_COUNTER) then return nil end
             local hintUs = tonumber(hint)
-            local proposal = math.max(counter + 1, nowUs - clampUs, math.min(hintUs, nowUs + clampUs))
+            local floor = readFloor(floorKey, nowUs, hintUs, counterTtlMs)
+            local proposal = math.max(counter + 1, floor + 1, nowUs - clampUs, math.min(hintUs, nowUs + clampUs))
             fence = proposal == hintUs and hint or string.format('%.0f', proposal)
             local aheadUs = proposal - nowUs - clampUs
             if aheadUs > 0 then counterTtlMs = string.format('%.0f', counterTtlMs + math.ceil(aheadUs / 1000)) end
@@ -320,7 +328,8 @@ extension LockScripts {
 
             redis.pcall('HDEL', entriesKey, member)
             if isWaiting then
-              local fence = grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs)
+              local floorKey = hint ~= '0' and redis.call('HGET', entriesKey, 'floor')
+              local fence = grant(token, ttlMs, wantsShare, nowUs, hint, clampUs, counterTtlMs, floorKey)
               if not fence then break end
               local isCaller = member == caller
               if isCaller then callerReply = hint == '0' and 1 or tonumber(fence) end

@@ -13,8 +13,8 @@ package struct LockScript: Hashable, Sendable {
 
 /// The Lua scripts that acquire, extend and release a lock on one node (Protocol.md#node-scripts).
 ///
-/// This file has the scripts of an exclusive lock. `LockScripts+WaitQueue.swift` has `release` and `enqueue`, and
-/// `LockScripts+Shared.swift` has the scripts of shared locks.
+/// This file has the scripts of an exclusive lock. `LockScripts+WaitQueue.swift` has `release` and `enqueue`,
+/// `LockScripts+Shared.swift` has the scripts of shared locks, and `LockScripts+Sweep.swift` deletes the counters of released locks.
 ///
 /// For a lock whose key is K, the scripts in this file use these keys:
 ///
@@ -22,11 +22,13 @@ package struct LockScript: Hashable, Sendable {
 /// |---|---|---|
 /// | `K` | string | the holder's token |
 /// | `redlock.fence:K` | string | the fencing counter: the largest fencing token that the node has seen, in decimal |
+/// | `redlock.fence:PREFIXredlock.floor` | string | the floor: at least every counter that was swept, in decimal |
 /// | `redlock.broken:K:TOKEN` | string | `1`: an operator released the lease with this token by force |
 ///
 /// All scripts follow these conventions:
 ///
 /// - A script begins by naming its `KEYS` and `ARGV`. All arguments are strings, which Lua converts for arithmetic.
+///   That is slow, so `+ 0` converts an argument that is used often; `tonumber` would parse it twice.
 ///   The suffix `Ms` means milliseconds, and `Us` means microseconds.
 /// - `token` is the whole value of the lock's key: 32 hexadecimal digits, then a space and the holder's name, if any.
 /// - A script reads and checks everything before it writes, because Lua on Redis has no rollback. `SET NX` is the
@@ -49,6 +51,8 @@ package struct LockScript: Hashable, Sendable {
 /// | `GET` of the lock | `WRONGTYPE` | Such a key counts as another client's lock |
 /// | `GET` of a forced release's marker | Any error | A user without that permission must be able to restore its key |
 /// | The fencing counter in `extend` | Any error | The node's clock stands in for a lost counter (C11) |
+/// | `GET` of the floor | Any error | A user whose key patterns cover only its locks must be able to lock. Its sweeps fail |
+/// | Reads of a lock in `sweep` | Any error | Its counter stays until it expires |
 /// | `DEL` before `SET` | Any error | The `SET` reports a refusal |
 /// | `joinQueue` in an extension | Any error | The reply is a refusal anyway, and the next extension tries again |
 /// | `EXISTS` of the queue in `enqueue` | Any error | Only a shortcut is lost |
@@ -63,16 +67,16 @@ package struct LockScript: Hashable, Sendable {
 /// Their text may change: each client loads its own scripts.
 package enum LockScripts {
     /// The scripts that the handshake loads into every node.
-    package static let all = [acquire, raise, extend, release, enqueue, acquireShared, extendShared, releaseShared]
+    package static let all = [acquire, raise, extend, release, enqueue, acquireShared, extendShared, releaseShared, sweep]
 
     /// A token that no holder has. With it, `raise` only shows whether the user may run a script on a lock's keys.
     package static let probeToken = "redlock.probe"
 
     /// The script that takes a free lock and proposes a fencing token for it (Protocol.md#fencing-tokens).
     ///
-    /// The proposal is the client's wall clock (`hint`), moved to within `clampUs` of the node's clock, and at least
-    /// the fencing counter plus one. The script returns the proposal (> 0), or −1 − PTTL of the lock's key (≤ 0) if
-    /// the lock is taken.
+    /// The proposal is the client's wall clock (`hint`), moved to within `clampUs` of the node's clock, and larger
+    /// than the fencing counter and the floor. The script returns the proposal (> 0), or −1 − PTTL of the lock's key (≤ 0)
+    /// if the lock is taken.
     ///
     /// A key that already has the caller's token counts as taken. No request is executed twice: the client resends one
     /// only after `NOSCRIPT`, which means that the node has not run it. So another client must have the same token: a
@@ -90,21 +94,24 @@ package enum LockScripts {
             local token = ARGV[1]
             local ttlMs = ARGV[2]
             local hint = ARGV[3]
-            local clampUs = ARGV[4]
+            local clampUs = ARGV[4] + 0
             local counterTtlMs = ARGV[5]
+            local floorKey = ARGV[6] -- not among KEYS, where an ACL that denies it would deny the lock
 
             local MAX_COUNTER = 2 ^ 53 - 1
-            local counter = tonumber(redis.call('GET', counterKey) or '0') or 0
+            local counter = tonumber(redis.call('GET', counterKey)) or 0
             if not (counter < MAX_COUNTER) then return {err = 'COUNTER is 2^53 or more'} end
             if not redis.call('SET', lockKey, token, 'NX', 'PX', ttlMs) then
               return -1 - redis.call('PTTL', lockKey)
             end
 
+            \(readFloor)
             local time = redis.call('TIME')
             local nowUs = time[1] * 1000000 + time[2]
-            local hintUs = tonumber(hint)
+            local hintUs = hint + 0
+            local floor = readFloor(floorKey, nowUs, hintUs, counterTtlMs)
             local clampedHintUs = math.max(nowUs - clampUs, math.min(hintUs, nowUs + clampUs))
-            local proposal = math.max(counter + 1, clampedHintUs)
+            local proposal = math.max(counter + 1, floor + 1, clampedHintUs)
             -- After a backward clock step, the counter's ttl begins when the clock has caught up with it.
             local aheadUs = proposal - nowUs - clampUs
             if aheadUs > 0 then counterTtlMs = string.format('%.0f', counterTtlMs + math.ceil(aheadUs / 1000)) end
@@ -112,7 +119,7 @@ package enum LockScripts {
             redis.call('SET', counterKey, fence, 'PX', counterTtlMs)
             return proposal
             """,
-        digest: "9c1a2802b53782cc4f13a28f22d3732d7a3c76e1")
+        digest: "1a1644ecafabb391930b8362bf247c321c0b2809")
 
     /// The script that raises a node's fencing counter to the fencing token that the quorum agreed on.
     ///
@@ -197,7 +204,7 @@ package enum LockScripts {
             if counterTtlMs then redis.pcall('SET', 'redlock.fence:' .. lockKey, fence, 'PX', counterTtlMs, 'NX') end
             return 2
             """,
-        digest: "3f1558e6186cd40f2c7c12dca4f333bd10221efe")
+        digest: "6971a1f6e850ddb5da7ba173a1f6484372c26836")
 
     /// The script with which an operator releases a lock by force. It is rarely needed, so it is sent in full by EVAL.
     ///

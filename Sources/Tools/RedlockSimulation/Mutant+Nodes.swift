@@ -11,11 +11,11 @@ extension Mutant {
         case (.shorterTTLOnTheWire, _): return node.apply(command.withTTL { $0 * 4 / 5 }, at: now)
         // A key that is shorter by the allowance is the same as a lease without it.
         case (.noSlewAllowance, _): return node.apply(command.withTTL { $0 - $0 / 13 }, at: now)
-        case (.acquireOverwrites, .acquire(let key, _, _, _, _, _)), (.acquireOverwrites, .setIfAbsent(let key, _, _)),
+        case (.acquireOverwrites, .acquire(let key, _, _, _, _, _, _)), (.acquireOverwrites, .setIfAbsent(let key, _, _)),
             (.extendOverwrites, .extend(let key, _, _, _)):
             node.keys[.lock(key)] = nil
             return node.apply(command, at: now)
-        case (.acquireWithoutExpiry, .acquire(let key, let token, _, _, _, _)),
+        case (.acquireWithoutExpiry, .acquire(let key, let token, _, _, _, _, _)),
             (.acquireWithoutExpiry, .setIfAbsent(let key, let token, _)):
             let reply = node.apply(command, at: now)
             if node.keys[.lock(key)]?.value == .token(token) { node.keys[.lock(key)]?.expiresAt = nil }
@@ -45,12 +45,12 @@ extension Mutant {
             return reply
         case (.releaseWithoutCompare, .release(let key, _, _, _, _)):
             return node.apply(.delete(.lock(key)), at: now)
-        case (.counterNotStored, .acquire(let key, _, _, _, _, _)):
+        case (.counterNotStored, .acquire(let key, _, _, _, _, _, _)):
             let before = node.keys[.fence(key)]
             let reply = node.apply(command, at: now)
             node.keys[.fence(key)] = before
             return reply
-        case (.counterLogical, .acquire(let key, let token, let ttl, _, _, let fenceTTL)):
+        case (.counterLogical, .acquire(let key, let token, let ttl, _, _, let fenceTTL, _)):
             let stored: UInt64 = if case .counter(let count)? = node.entry(.fence(key), at: now)?.value { count } else { 0 }
             let before = node.entry(.lock(key), at: now)
             let reply = node.apply(command, at: now)
@@ -58,7 +58,7 @@ extension Mutant {
             _ = node.apply(.set(.lock(key), .token(token), ttl: ttl), at: now)
             _ = node.apply(.set(.fence(key), .counter(stored + 1), ttl: fenceTTL), at: now)
             return .integer(Int64(stored + 1))
-        case (.counterUnclamped, .acquire(let key, let token, let ttl, let hint, _, let fenceTTL)):
+        case (.counterUnclamped, .acquire(let key, let token, let ttl, let hint, _, let fenceTTL, _)):
             return node.apply(.acquire(key, token: token, ttl: ttl, hint: hint, clamp: .max / 4, fenceTTL: fenceTTL), at: now)
         default:
             return node.apply(command, at: now)
@@ -88,7 +88,7 @@ extension NodeCommand {
     fileprivate func withTTL(_ change: (Int64) -> Int64) -> NodeCommand {
         switch self {
         case .setIfAbsent(let key, let token, let ttl): return .setIfAbsent(key, token: token, ttl: change(ttl))
-        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL):
+        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, _):
             return .acquire(key, token: token, ttl: change(ttl), hint: hint, clamp: clamp, fenceTTL: fenceTTL)
         case .enqueue(let key, var turn, let old):
             turn.ttl = change(turn.ttl)

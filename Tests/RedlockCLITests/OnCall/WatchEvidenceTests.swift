@@ -85,6 +85,12 @@ struct WatchEvidenceTests {
         #expect(found == ["held old", "released old", "granted brief"])
     }
 
+    @Test func `a counter that is swept and comes back shows a grant only if it has risen`() {
+        let counters: [UInt64?] = [7, nil, 7, nil, 8]
+        let found = stories(for: 4) { [LockSnapshot(state: .free, fencing: counters[min(Int($0), 4)])] }
+        #expect(found == ["granted"])
+    }
+
     @Test func `a dead reader is named while the others go on`() {
         let found = stories(for: 45) { time in
             var node = LockSnapshot.sharing(["alive"], left: .seconds(30))

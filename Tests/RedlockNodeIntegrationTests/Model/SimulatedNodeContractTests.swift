@@ -50,7 +50,7 @@ import Testing
                     Self.agree(reply.text, printed.text, command, within: tolerance),
                     "step \(step): \(command) gave \(printed.text), the model says \(reply.text)")
                 // Proposals follow two readings of the clock; the model goes on with the server's.
-                if case .acquire(let key, _, _, _, _, let fenceTTL) = command, let proposal = UInt64(printed.text), proposal > 0 {
+                if case .acquire(let key, _, _, _, _, let fenceTTL, _) = command, let proposal = UInt64(printed.text), proposal > 0 {
                     granted += 1
                     _ = node.apply(.set(.fence(key), .counter(proposal), ttl: fenceTTL), at: printed.start)
                 }

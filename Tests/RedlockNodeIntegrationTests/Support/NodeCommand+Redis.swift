@@ -21,8 +21,9 @@ extension NodeCommand {
         case .setIfAbsent(let key, let token, let ttl): return ["SET", key.name, token.wireForm, "NX", "PX", "\(ttl)"]
         case .setIfEqual(let key, let token, let ttl):
             return ["SET", key.name, token.wireForm, "IFEQ", token.wireForm] + (ttl.map { ["PX", "\($0)"] } ?? ["PXAT", "1"])
-        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL):
-            return eval(LockScripts.acquire, key, true, [token.wireForm, "\(ttl)", "\(hint)", "\(clamp)", "\(fenceTTL)"])
+        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, let floor):
+            let fence = ["\(hint)", "\(clamp)", "\(fenceTTL)", floor?.fenceName].compactMap(\.self)
+            return eval(LockScripts.acquire, key, true, [token.wireForm, "\(ttl)"] + fence)
         case .raise(let key, let token, let fence, let fenceTTL):
             return eval(LockScripts.raise, key, true, [token.wireForm, "\(fence)", "\(fenceTTL)"])
         case .extend(let key, let token, let ttl, let counter):
@@ -40,11 +41,14 @@ extension NodeCommand {
             return eval(LockScripts.releaseShared, key, false, [token.wireForm, member?.wireForm ?? ""] + (rest.map { ["\($0)"] } ?? []))
         case .enqueue(let key, let request, let old):
             let kind = (request.listens ? 1 : 0) + (request.isShared ? 2 : 0)
-            let fence = ["\(request.hint)", "\(request.clamp)", "\(request.fenceTTL)"]
+            let fence = ["\(request.hint)", "\(request.clamp)", "\(request.fenceTTL)", request.floor?.fenceName].compactMap(\.self)
             return eval(
                 LockScripts.enqueue, key, false,
                 [request.token.wireForm, "\(request.ttl)", request.member.wireForm, "\(request.since)", old?.wireForm ?? "", "\(kind)"]
                     + fence)
+        case .sweep(let sweep):
+            let numbers = [sweep.hint, sweep.lead, sweep.fenceTTL].map { "\($0)" }
+            return ["EVAL", source(LockScripts.sweep), "1", sweep.floor.fenceName] + numbers + sweep.locks.map(\.name)
         case .get(let key): return ["GET", name(key)]
         case .pttl(let key): return ["PTTL", name(key)]
         case .delete(let key): return ["DEL", name(key)]

@@ -47,7 +47,8 @@ import Testing
             func token(of name: String) async throws -> UInt64 { try await redlock.withLock(name) { $0.fencingToken } }
             let before = try await token(of: "z")
             let control = try await token(of: "control")
-            await fleet.advance(by: lifetime + .seconds(1))
+            // The floor's lifetime begins with the sweep.
+            await fleet.advance(by: lifetime + .seconds(5))
             await fleet.stepClocks(by: .zero - behind)
             #expect(try await token(of: "z") > before)
             await fleet.stepClocks(by: .zero - lifetime)

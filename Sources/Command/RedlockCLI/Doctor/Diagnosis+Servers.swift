@@ -142,9 +142,10 @@ extension Diagnosis {
         let lifetime = TimeText.span(deployment.fences.timeToLive)
         return Finding(
             .memory, level, "\(detail), mostly by fencing counters, going by a sample of its keys",
-            "\(raiseLimit); or take fewer new locks, and wait up to \(lifetime) for the counters to expire; "
-                + "or turn fencing off for locks whose tokens no storage checks",
-            why: "Each lock's name leaves a counter for \(lifetime), which keeps its tokens rising. A full server grants no locks.")
+            "\(raiseLimit); upgrade clients of 0.2.10 or earlier, let clients write \(LockKey.floor(of: deployment.prefix).fenceName), "
+                + "and check the server's clock; the counters expire within \(lifetime)",
+            why: "Clients delete a counter within seconds of the release, unless they are old, may not write that key, "
+                + "or the server's clock is behind. A full server grants no locks.")
     }
 
     var rights: [Finding] {

@@ -17,8 +17,8 @@ struct WatchSampler {
         /// machine would then slow down a whole pass.
         var scans = 0, previousScans = 0
 
-        /// A pass that fits into one sample makes it complete, which is worth more load. The fencing counters that 150 new names a
-        /// second leave need a hundred scans.
+        /// A pass that fits into one sample makes it complete, which is worth more load. The fencing counters that 30,000 new names
+        /// per second leave need a hundred scans.
         var scansPerSample: Int { scan.hasBegun || previousScans > Self.mostScans ? 20 : Self.mostScans }
         static let mostScans = 100
 

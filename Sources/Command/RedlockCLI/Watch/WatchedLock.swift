@@ -18,6 +18,8 @@ struct WatchedLock: Sendable {
     private var readersMarker: Duration?
     /// The read in which that marker was new.
     private var readersForcedAt: Duration?
+    /// The highest fencing counter in the earlier reads. The nodes delete a counter within seconds of the release.
+    private var highestToken: UInt64 = 0
     private var isNew = true
 
     init(_ reading: LockReading) { self.reading = reading }
@@ -43,6 +45,7 @@ struct WatchedLock: Sendable {
     mutating func take(_ next: LockReading, in batch: ReadingBatch, mayBeOld: Bool) -> [WatchEvent] {
         let previous = reading
         let wasSplit = isSplit
+        highestToken = max(highestToken, previous.fencingToken ?? 0)
         let isDiscovered = isNew && mayBeOld
         reading = next
         isSplit = next.verdict.name == .split && !next.isTurnstile && (isNew ? batch.isFirst : next.hasSameValue(as: previous))
@@ -63,7 +66,7 @@ struct WatchedLock: Sendable {
             if let grant = tenures[index].unreportedGrant.take() { events.append(grant) }
         }
         if isSplit, !wasSplit { events.append(event(.contended, next.summary, at: batch.date)) }
-        let hasRisen = previous.fencingToken.map { next.fencingToken ?? 0 > $0 } ?? false
+        let hasRisen = next.fencingToken ?? 0 > highestToken
         if next.verdict == .free, previous.verdict == .free, !hadCooldown, hasRisen {
             events.append(grant("granted and released between two looks", isDiscovered: false, at: batch.date))
         }

@@ -69,7 +69,8 @@ struct NodeGroup {
         let failsOver = configuration.endpoints.contains { $0.failover != nil }
         prefersSmallBatches = nodes.count == 1 && settings.fencing && !failsOver
         batch = CommandBatch(
-            allocator: ByteBufferAllocator(), holder: settings.holderName?.text, usesScripts: settings.usesScripts,
+            allocator: ByteBufferAllocator(), keyPrefix: settings.keyPrefix, holder: settings.holderName?.text,
+            usesScripts: settings.usesScripts,
             ttlMargin: failsOver ? FailoverTiming.greatestLead : .zero, hasVoters: !voters.isEmpty)
         handovers = HandoverSubscription(id: coordinator.id)
         let probeKey = "\(settings.keyPrefix)redlock.probe:\(String(coordinator.id, radix: 16))"
@@ -117,6 +118,13 @@ struct NodeGroup {
             node.write(batch)
         }
         batch.clear()
+    }
+
+    /// Lets the nodes replace the fencing counters of these locks with the floor. Nobody needs the replies.
+    func sweepCounters(of locks: [LockKey]) {
+        let command = LockScripts.sweep(
+            locks, keyPrefix: configuration.settings.keyPrefix, fences: configuration.fences, hint: coordinator.environment.wallClock())
+        for node in nodes where node.acceptsLeaseRequests { node.link.send([command], timeout: configuration.attemptTimeout) { _ in } }
     }
 
     // MARK: Health

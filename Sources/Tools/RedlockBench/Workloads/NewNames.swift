@@ -16,6 +16,42 @@ extension Bench {
             report("concurrency \(NewNamesContestant.tasks)", [.serverCPU, .serverMemory], of: trials[0], to: trials[1], named: "unfenced")
         }
     }
+
+    /// W19: whether the memory of the server and of the client stays flat. Any call that fails ends the run.
+    func sustainedNewNames() async throws {
+        try await withOneNode { fleet in
+            try await fleet[0].perform("CONFIG", "SET", "maxmemory", "256mb")
+            let redlock = try client(fleet.urls, fencing: true)
+            try await sustain("locks", minutes: 10, on: fleet) { _, _, _ in
+                try await redlock.withLock("orders/\(UUID())") { _ in BootClock.now() }
+            }
+            try await sustain("pairs of locks", minutes: 2, on: fleet) { _, _, _ in
+                try await redlock.withLock(["orders/\(UUID())", "orders/\(UUID())"]) { _ in BootClock.now() }
+            }
+            try await sustain("permits", minutes: 2, on: fleet) { _, _, _ in
+                try await redlock.semaphore("orders/\(UUID())", permits: 3).withPermit { _ in BootClock.now() }
+            }
+        }
+    }
+
+    /// Runs `cycle` without a break, and reads the memory after each turn. The report's range shows any growth.
+    private func sustain(_ kind: String, minutes: Int, on fleet: RedisFleet, _ cycle: @escaping CycleContestant.Cycle) async throws {
+        let contestant = CycleContestant(name: kind, meter: meter(fleet), tasks: NewNamesContestant.tasks, cycle: cycle)
+        let turns = isQuick ? 3 : minutes * 6
+        var server: [Trial] = []
+        var client: [Trial] = []
+        for turn in 1...turns {
+            show("\(kind): turn \(turn) of \(turns)")
+            var trial = try await contestant.run(seconds: isQuick ? turnSeconds : 10)
+            // The samples would be the client's growth.
+            trial.samples = []
+            trial.memory = try await fleet[0].usedMemory()
+            server.append(trial)
+            client.append(Trial(memory: ProcessStatistics.residentBytes()))
+        }
+        report(kind, [.rate, .serverCPU, Metric("server's memory", .mebibytes, Metric.peakMemory.value)], of: server)
+        report(kind, [Metric("client's memory", .mebibytes, Metric.peakMemory.value)], of: client)
+    }
 }
 
 /// Tasks that lock a new name of 43 bytes each time, on a server that is empty at the start of each turn.
@@ -29,16 +65,18 @@ private struct NewNamesContestant: Contestant {
 
     func run(seconds: Double) async throws -> Trial {
         try await server.perform("FLUSHALL")
-        let before = try await usedMemory()
+        let before = try await server.usedMemory()
         let locks = CycleContestant(name: name, meter: meter, tasks: Self.tasks) { [redlock] _, _, _ in
             try await redlock.withLock("orders/\(UUID())") { _ in BootClock.now() }
         }
         var trial = try await locks.run(seconds: seconds)
-        trial.memory = max(try await usedMemory() - before, 0)
+        trial.memory = max(try await server.usedMemory() - before, 0)
         return trial
     }
+}
 
-    private func usedMemory() async throws -> Int {
-        ServerInfo(try await server.cli("INFO", "memory"))["used_memory"].flatMap { Int($0) } ?? 0
+extension RedisServer {
+    fileprivate func usedMemory() async throws -> Int {
+        ServerInfo(try await cli("INFO", "memory"))["used_memory"].flatMap { Int($0) } ?? 0
     }
 }

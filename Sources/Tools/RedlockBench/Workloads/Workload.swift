@@ -35,6 +35,9 @@ struct Workload: Sendable {
         Workload(name: "W16", title: "one overloaded lock, whose callers give up") { try await $0.overload(on: $1) },
         Workload(name: "W17", title: "one node with and without an append-only file") { bench, _ in try await bench.persistence() },
         Workload(name: "W18", title: "a server's CPU and memory for locks with new names") { bench, _ in try await bench.newNames() },
+        Workload(
+            name: "W19", title: "new names at the full rate on a server with 256 MB: ten minutes of locks, then pairs and permits",
+            run: { bench, _ in try await bench.sustainedNewNames() }),
         Workload(name: "PEERS", title: "redlock-py, pottery, redis-py's lock, and each --peer") { try await $0.peers(on: $1) },
     ]
 }

@@ -202,7 +202,7 @@ extension Simulator {
     private func watch(_ command: NodeCommand, process: Int) {
         var (new, old): (LockToken?, LockToken?)
         switch command {
-        case .setIfAbsent(_, let token, _), .acquire(_, let token, _, _, _, _), .acquireShared(_, let token, _): new = token
+        case .setIfAbsent(_, let token, _), .acquire(_, let token, _, _, _, _, _), .acquireShared(_, let token, _): new = token
         case .enqueue(_, let turn, let former): (new, old) = (turn.token, former)
         // With a time, the key stays on purpose.
         default: if let release = command.release, release.rest == nil { old = release.token }
@@ -252,7 +252,7 @@ extension NodeCommand {
         case .setIfAbsent(let key, let token, let ttl): "SET \(key.name) #\(token.low) NX PX \(ttl)"
         case .setIfEqual(let key, let token, let ttl):
             "SET \(key.name) #\(token.low) IFEQ #\(token.low) \(ttl.map { "PX \($0)" } ?? "PXAT 1")"
-        case .acquire(let key, let token, let ttl, let hint, _, _): "ACQUIRE \(key.name) #\(token.low) \(ttl) hint \(hint)"
+        case .acquire(let key, let token, let ttl, let hint, _, _, _): "ACQUIRE \(key.name) #\(token.low) \(ttl) hint \(hint)"
         case .raise(let key, let token, let fence, _): "RAISE \(key.name) #\(token.low) \(fence)"
         case .extend(let key, let token, let ttl, _): "EXTEND \(key.name) #\(token.low) \(ttl)"
         case .release(let key, let token, _, let rest, _): "RELEASE \(key.name) #\(token.low)\(rest.map { " in \($0) ms" } ?? "")"

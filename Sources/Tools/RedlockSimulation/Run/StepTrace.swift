@@ -52,7 +52,7 @@ struct StepTrace {
         var what = ""
         switch command {
         case .setIfAbsent(_, let token, _): ask(token, key, isFenced: false, at: now)
-        case .acquire(_, let token, _, _, _, _): ask(token, key, isFenced: true, at: now)
+        case .acquire(_, let token, _, _, _, _, _): ask(token, key, isFenced: true, at: now)
         case .acquireShared(_, let token, _): ask(token, key, isFenced: false, isShared: true, at: now)
         case .enqueue(_, let turn, _): ask(turn.token, key, isFenced: turn.hint > 0, isShared: turn.isShared, at: now)
         case .raise(_, let token, let fence, _): what = "\"raise\":\(token.low),\"fence\":\(Self.trueTime(of: fence)),"
