@@ -32,7 +32,7 @@ class Lock:
         for name, kinds in redlock.FIELDS.items(): setattr(self, name, Table(kinds[-1]) if len(kinds) > 1 else now if name == 'now' else 0)
         self.steps, self.nodes, self.leases, self.order = redlock.steps(self), range(nodes), [], []
         for node, votes_from in restarts.items(): self.votes_from[node,] = votes_from
-        for node in self.nodes: self.counter[node,] = NO_COUNTER
+        for node in self.nodes: self.counter[node,] = self.floor[node,] = NO_COUNTER
 
     def take(self, name, *arguments):
         """Takes a step. It must be possible now."""
@@ -95,7 +95,7 @@ class Run:
             self.restarts[event['node']] = now + redlock.Q
             for lock in self.locks.values():
                 lock.take('time passes', now)
-                lock.take('a node restarts', event['node'], now, now + redlock.Q, NO_COUNTER)
+                lock.take('a node restarts', event['node'], now, now + redlock.Q, NO_COUNTER, NO_COUNTER)
             return
         if 'admitted' in event:
             self.restarts[event['node']] = now
@@ -151,6 +151,12 @@ class Run:
         keys, is_shared, now = {int(token): until for token, until in event['keys'].items()}, event['shared'], lock.now
         counter = event['counter'] or NO_COUNTER
         has_restarted = lock.votes_from(N) == now + redlock.Q
+        floor = event['floor'] or NO_COUNTER
+        if floor > lock.floor(N):
+            lock.take('the floor is raised', N, floor)
+        elif floor < lock.floor(N):
+            lock.take('the floor expires', N, floor)
+        if counter < lock.counter(N) <= floor: lock.take('a counter is swept', N, counter)
         for L in [L for L in lock.leases if lock.key(N, L) and L not in keys]:
             if now >= lock.until(N, L):
                 lock.take('a key expires', N, L)

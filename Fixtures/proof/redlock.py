@@ -47,6 +47,8 @@ FIELDS = {
     'key': [Node, Lease, Yes], 'until': [Node, Lease, Time], 'open': [Node, Lease, Yes],
     # The fencing counter, and when it was stored.
     'counter': [Node, Time], 'raised': [Node, Time],
+    # The floor, which the sweeps of all locks raise.
+    'floor': [Node, Time],
     # When the votes of the node's present process begin to count.
     'votes_from': [Node, Time],
     # A lease is one attempt, with its own token (C2). An answer of a node counts from the time in `…_from`.
@@ -79,17 +81,20 @@ def steps(s):
         'a key expires': lambda N, L: Step(
             s.key(N, L), s.now >= s.until(N, L), key=[N, every, lambda l: And(s.key(N, l), rule('R2', l != L, False))]),
         'a counter expires': lambda N, counter: Step(rule('fence ttl', s.now > s.raised(N) + 2 * apart), counter=[N, counter]),
+        'the floor is raised': lambda N, floor: Step(floor > s.floor(N), floor=[N, floor]),
+        'a counter is swept': lambda N, counter: Step(rule('C30', s.counter(N) <= s.floor(N)), counter=[N, counter]),
+        'the floor expires': lambda N, floor: Step(rule('floor ttl', s.floor(N) < s.now - apart), floor=[N, floor]),
         # The new process may be another server that takes the place of this one.
-        'a node restarts': lambda N, started, votes_from, counter: Step(
+        'a node restarts': lambda N, started, votes_from, counter, floor: Step(
             rule('C18', started >= s.now), rule('C16', votes_from >= started + Q),
-            votes_from=[N, votes_from], counter=[N, counter], key=[N, every, lambda l: False]),
+            votes_from=[N, votes_from], counter=[N, counter], floor=[N, floor], key=[N, every, lambda l: False]),
         # Clients learn of the loss from the checks behind a vote. Here extensions wait for the pause too. details.py has the exception.
-        'a node evicts a key': lambda N, L, votes_from, counter: Step(
+        'a node evicts a key': lambda N, L, votes_from, counter, floor: Step(
             votes_from >= s.votes_from(N), rule('C23', votes_from >= s.now + Q),
-            votes_from=[N, votes_from], counter=[N, counter], key=[N, L, False]),
-        'a node is flushed': lambda N, votes_from, counter: Step(
+            votes_from=[N, votes_from], counter=[N, counter], floor=[N, floor], key=[N, L, False]),
+        'a node is flushed': lambda N, votes_from, counter, floor: Step(
             votes_from >= s.votes_from(N), rule('C24', votes_from >= s.now + Q),
-            votes_from=[N, votes_from], counter=[N, counter], key=[N, every, lambda l: False]),
+            votes_from=[N, votes_from], counter=[N, counter], floor=[N, floor], key=[N, every, lambda l: False]),
         'a restarted node still has an old key': lambda N, L, until, is_reader: Step(
             s.asked(L), lets_in(N, is_reader), Implies(is_reader, s.shares(L)), s.votes_from(N) >= s.now + Q,
             key=[N, L, True], until=[N, L, until], open=[N, L, is_reader]),
@@ -112,6 +117,7 @@ def steps(s):
             s.asked(L), Not(s.key(N, L)), rule('C17', lets_in(N, is_reader)), Implies(is_reader, s.shares(L)),
             Implies(Not(s.held(L)), And(Not(s.voted(N, L)), rule('C1', until >= s.valid(L)))),
             Implies(s.fenced(L), And(proposal > s.counter(N), proposal <= s.now + apart, rule('C11', proposal >= s.now - apart))),
+            Implies(s.fenced(L), rule('C29', proposal > s.floor(N))),
             key=[N, L, True], until=[N, L, until], open=[N, L, is_reader],
             voted=[N, L, Or(s.voted(N, L), Not(s.held(L)))],
             voted_from=[N, L, If(s.held(L), s.voted_from(N, L), rule('C3', s.votes_from(N), s.asked_at(L)))],
@@ -185,7 +191,9 @@ def invariant(s):
 
     def stays(n, token):
         """Later proposals of this node are larger, or are ignored."""
-        return Or(And(s.counter(n) >= token, token <= s.raised(n) + apart), token <= s.votes_from(n) - Q + apart, token < s.now - apart)
+        return Or(
+            And(s.counter(n) >= token, token <= s.raised(n) + apart), s.floor(n) >= token,
+            token <= s.votes_from(n) - Q + apart, token < s.now - apart)
 
     return {
         'first comes first': lambda n, l: And(

@@ -25,8 +25,13 @@ ASSUMPTIONS = [
         [Stated('A5', 'clocks agree'), Stated('A5', 'a million times'),
          Tested('AcquireTests', 'is clamped to that beyond')]),
     Assumption(
-        'A fencing counter expires only when all clocks have passed it.',
-        ['a counter expires', 'counter_changes'],
+        'A sweep never lowers the floor, and deletes only counters that the floor covers. '
+        'In failover/, the counter stands for the larger of the two.',
+        ['the floor is raised', 'a counter is swept', 'counter_changes'],
+        [Tested('SweepScriptTests', 'and never lowers it'), Tested('SweepScriptTests', 'every grant exceeds the floor')]),
+    Assumption(
+        'A fencing counter or a floor expires only when all clocks have passed it.',
+        ['a counter expires', 'the floor expires', 'counter_changes'],
         [Stated('A5', 'within 10 minutes, or twice `maxTTL`'), Enforced('FencingParameters'),
          Tested('LeaseScriptTests', 'the counter stays for ten minutes')]),
 

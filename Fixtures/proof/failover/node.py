@@ -81,6 +81,7 @@ FIELDS = {
     'ended': ['Term', 'Flag'],
     'key': ['Term', 'Lease', 'Flag'],
     'expiry': ['Term', 'Lease', 'Time'],
+    # The larger of the lock's counter and the floor. A sweep doesn't lower that (C30), and proposals exceed it (C29).
     'counter': ['Term', 'Time'],
     # A request: the term to which the client sent it, and how much of that term's pause had passed by then.
     'sent': ['Request', 'Flag'],

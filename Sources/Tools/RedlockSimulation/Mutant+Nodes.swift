@@ -58,8 +58,15 @@ extension Mutant {
             _ = node.apply(.set(.lock(key), .token(token), ttl: ttl), at: now)
             _ = node.apply(.set(.fence(key), .counter(stored + 1), ttl: fenceTTL), at: now)
             return .integer(Int64(stored + 1))
-        case (.counterUnclamped, .acquire(let key, let token, let ttl, let hint, _, let fenceTTL, _)):
-            return node.apply(.acquire(key, token: token, ttl: ttl, hint: hint, clamp: .max / 4, fenceTTL: fenceTTL), at: now)
+        case (.counterUnclamped, .acquire(let key, let token, let ttl, let hint, _, let fenceTTL, let floor)):
+            return node.apply(.acquire(key, token: token, ttl: ttl, hint: hint, clamp: .max / 4, fenceTTL: fenceTTL, floor: floor), at: now)
+        case (.floorNotRead, .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, _)):
+            return node.apply(.acquire(key, token: token, ttl: ttl, hint: hint, clamp: clamp, fenceTTL: fenceTTL, floor: nil), at: now)
+        case (.floorNotRaised, .sweep(let sweep)):
+            let before = node.keys[.fence(sweep.floor)]
+            let reply = node.apply(command, at: now)
+            node.keys[.fence(sweep.floor)] = before
+            return reply
         default:
             return node.apply(command, at: now)
         }
@@ -88,8 +95,8 @@ extension NodeCommand {
     fileprivate func withTTL(_ change: (Int64) -> Int64) -> NodeCommand {
         switch self {
         case .setIfAbsent(let key, let token, let ttl): return .setIfAbsent(key, token: token, ttl: change(ttl))
-        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, _):
-            return .acquire(key, token: token, ttl: change(ttl), hint: hint, clamp: clamp, fenceTTL: fenceTTL)
+        case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, let floor):
+            return .acquire(key, token: token, ttl: change(ttl), hint: hint, clamp: clamp, fenceTTL: fenceTTL, floor: floor)
         case .enqueue(let key, var turn, let old):
             turn.ttl = change(turn.ttl)
             return .enqueue(key, turn, insteadOf: old)

@@ -15,7 +15,7 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
     case noRollback, singlePhaseFencing
     case missingScriptIgnored, missingScriptCounted
     case acquireOverwrites, acquireWithoutExpiry, raiseWithoutKeyCheck, extendShortens, extendOverwrites, releaseWithoutCompare
-    case counterNotStored, counterLogical, counterUnclamped
+    case counterNotStored, counterLogical, counterUnclamped, floorNotRead, floorNotRaised
     case formerTokenCounts, validFromHandover, handoverNotQuarantined, claimKeepsShortTTL
     case lastReaderNotWaitedFor, firstReaderEndsAll, writesWhileDowngrading
     case keptLockDeleted, removalForgotten
@@ -71,6 +71,8 @@ package enum Mutant: String, Hashable, Sendable, CaseIterable {
         case .counterNotStored: ("fencing: a proposal is not stored", 500)
         case .counterLogical: ("C11: counters without clocks, after a loss of memory", 10)
         case .counterUnclamped: ("scripts: the hint is not clamped to the node's clock", 10)
+        case .floorNotRead: ("C29: a proposal need not exceed the floor", nil)
+        case .floorNotRaised: ("C30: a sweep deletes counters without raising the floor", nil)
         case .formerTokenCounts: ("L1: the lock that a node hands to a former token counts", nil)
         case .validFromHandover: ("L2: validity counts from later than the request for the place", nil)
         case .handoverNotQuarantined: ("L5: a restarted node hands the lock over", nil)

@@ -11,7 +11,7 @@ import Testing
         "Code without a rule takes steps that are not in the proof",
         arguments: [
             Mutant.shorterTTLOnTheWire, .noQuarantine, .tokenReused, .extendShortens, .acquireOverwrites, .releaseWithoutCompare,
-            .counterNotStored,
+            .counterNotStored, .floorNotRaised,
         ])
     func mutant(mutant: Mutant) async throws {
         let result = await aside { Simulation(seed: 1, mutant: mutant).run(notingSteps: true) }

@@ -26,6 +26,9 @@ package struct Explorer {
     }
 
     static let key = LockKey("r")
+    static let floor = LockKey.floor(of: "")
+    /// In milliseconds. No counter expires within a scope.
+    static let fenceTTL: Int64 = 1_000_000_000
 
     /// The number of new states between two calls of `progress`.
     private static let progressInterval = 65_536
@@ -183,7 +186,7 @@ package struct Explorer {
         }
     }
 
-    /// Tries a restart and a lost key on each node, as far as the scope still allows them.
+    /// Tries a restart, a lost key and a sweep on each node, as far as the scope still allows them.
     private mutating func exploreNodeFaults(_ state: ExplorerState) {
         // Keys are lost only between a holder's rounds, not during one. Nor does a node lose the key of a client that
         // is still acquiring, because nobody could detect that lost vote afterwards.
@@ -200,6 +203,9 @@ package struct Explorer {
                     next.lossesLeft -= 1
                     explorer.step(node: node, .losesKey, &next)
                 }
+            }
+            if scope.sweeps {
+                explore("node \(node) is swept, and its clock falls behind", from: state) { $0.step(node: node, .isSwept, &$1) }
             }
         }
     }

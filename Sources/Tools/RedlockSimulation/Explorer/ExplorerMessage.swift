@@ -40,7 +40,7 @@ struct ExplorerMessage: Hashable {
     }
 
     func command(_ scope: ExplorerScope) -> NodeCommand {
-        let fenceTTL: Int64 = 1_000_000_000
+        let fenceTTL = Explorer.fenceTTL
         switch kind {
         case .acquire where isShared: return .acquireShared(Explorer.key, token: token, ttl: Int64(scope.ttl) * 1_000)
         case .extend where isShared: return .extendShared(Explorer.key, token: token, ttl: Int64(scope.extensionTTL ?? scope.ttl) * 1_000)

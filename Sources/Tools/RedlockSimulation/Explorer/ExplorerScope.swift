@@ -42,6 +42,8 @@ package struct ExplorerScope: Hashable, Sendable {
     package var hints: [Int] = []
     /// How many ticks a proposed fencing token may differ from the node's clock (S in Protocol.md).
     package var hintClamp = 0
+    /// Whether a node may sweep the lock's counter at any time, by a clock that then falls behind again.
+    package var sweeps = false
     /// Whether holders may release the lock, instead of only letting it expire.
     package var releases = true
     /// Whether refused clients join the wait queue.
@@ -169,6 +171,15 @@ extension ExplorerScope {
         $0.releases = true
     }
 
+    /// The floor stands in for swept counters, although the clocks have not passed them (C29, C30).
+    static let fencingSweep = fencing.with {
+        $0.name = "fencing+sweep"
+        $0.clients = 2
+        $0.sweeps = true
+        $0.horizon = 2
+        $0.releases = true
+    }
+
     /// Clients send very wrong fencing token hints, which each node clamps to within a tick of its own clock.
     static let fencingHints = fencing.with {
         $0.name = "fencing+hints"
@@ -257,7 +268,7 @@ extension ExplorerScope {
     /// The scopes in which the explorer must find no violation.
     package static let all: [ExplorerScope] = [
         .basic, .drift, .retry, .extension, .crash, .crashWhileExtending, .lostKeys, .admission, .fencing,
-        .fencingExtension, .fencingCrash, .fencingHints, .line, .lineFencing, .lineExtension, .lineCrash, .lineInside,
+        .fencingExtension, .fencingCrash, .fencingSweep, .fencingHints, .line, .lineFencing, .lineExtension, .lineCrash, .lineInside,
         .reservation, .readers, .downgrade, .readersCrash, .readersLine,
     ]
 
@@ -279,6 +290,8 @@ extension ExplorerScope {
         fencing.with { $0.horizon = 3 }.without(.staleNowWhileVoting),
         fencingCrash.without(.counterLogical),
         fencingCrash.without(.raiseNotQuarantined),
+        fencingSweep.without(.floorNotRead),
+        fencingSweep.without(.floorNotRaised),
         // With the shorter quarantine, Q does not exceed the clock offset plus 2 S (C11b).
         fencingHints.without(.quarantineShortByASecond),
         fencing.with { $0.horizon = 3 }.without(.singlePhaseFencing),

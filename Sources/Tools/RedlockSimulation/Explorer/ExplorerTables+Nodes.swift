@@ -38,7 +38,7 @@ extension ExplorerTables {
         let queue = node.waitQueue(of: Explorer.key).map { [renamed($0.token), UInt64($0.aliveUntil), $0.listens ? 1 : 0, UInt64($0.ttl)] }
         return [
             holder, lock?.expiresAt, node.keys[.fence(Explorer.key)]?.value, node.startedAt, isAdmitted(node), readers, queue,
-            node.waitQueueExpiries[Explorer.key],
+            node.waitQueueExpiries[Explorer.key], node.keys[.fence(Explorer.floor)]?.value,
         ]
     }
 
@@ -66,6 +66,10 @@ extension ExplorerTables {
             copy.dropReaders(Explorer.key, at: now)
             copy.dropExpiredQueue(Explorer.key, at: now)
         case .losesKey: copy.keys[.lock(Explorer.key)] = nil
+        case .isSwept:
+            // The later clock also takes a held lock for expired, so this sweeps more than a real node would.
+            let sweep = CounterSweep([Explorer.key], hint: 0, lead: 0, fenceTTL: Explorer.fenceTTL)
+            _ = Mutant.execute(.sweep(sweep), under: scope.mutant, on: &copy, at: Explorer.instant(wall + 100))
         case .restarts:
             let inboxes = copy.inboxes
             copy.restart(at: now, with: nil)

@@ -53,6 +53,8 @@ struct ExplorerTables {
             case expiresKeys
             /// The node loses the lock's key without a restart, as through DEL, FLUSHALL or eviction.
             case losesKey
+            /// A sweep deletes the counter, and the clock then falls behind it, as in a failover to a slow replica.
+            case isSwept
             /// The node restarts without its data.
             case restarts
         }

@@ -137,13 +137,13 @@ extension Simulator {
         noteExtensionDespiteRefusal(arguments, on: server, at: wall)
         let reply = server.server.reply(to: arguments, at: wall) { command, node in
             self.watch(command, process: connection.process.index)
+            if case .sweep(let sweep) = command { return self.execute(sweep, on: &node, of: server, at: wall) }
             guard let (key, givenBack) = command.subject else { return node.apply(command, at: wall) }
             let before = node.holders(of: key, at: wall)
-            let stateBefore = self.steps.map { _ in StepTrace.state(of: key, at: wall, on: node, server.clock) }
+            let stateBefore = self.steps?.state(of: key, at: wall, on: node, server.clock)
             let reply = Mutant.execute(command, under: self.mutant, on: &node, at: wall)
             let after = node.holders(of: key, at: wall)
-            if let stateBefore {
-                let state = StepTrace.state(of: key, at: wall, on: node, server.clock)
+            if let stateBefore, let state = self.steps?.state(of: key, at: wall, on: node, server.clock) {
                 self.steps?.execute(command, of: key, from: stateBefore, to: state, on: index, at: self.now)
             }
             for gone in before where !after.contains(gone) {
@@ -164,6 +164,20 @@ extension Simulator {
         return mutant?.alter(reply, to: arguments) ?? reply
     }
 
+    /// Executes a sweep, which is one step for each of its locks.
+    private func execute(_ sweep: CounterSweep, on node: inout SimulatedNode, of server: SimulatedServer, at wall: Instant) -> NodeReply {
+        let before = node
+        let reply = Mutant.execute(.sweep(sweep), under: mutant, on: &node, at: wall)
+        for key in sweep.locks {
+            guard let old = steps?.state(of: key, at: wall, on: before, server.clock),
+                let new = steps?.state(of: key, at: wall, on: node, server.clock)
+            else { break }
+            steps?.execute(.sweep(sweep), of: key, from: old, to: new, on: server.number, at: now)
+        }
+        say("node \(server.number) sweeps \(sweep.locks.map(\.name).joined(separator: ", ")): \(reply.text)")
+        return reply
+    }
+
     /// Records the step of an extension that a refusing server grants, because its key already lasts long enough. The model
     /// answers that without executing a command.
     private func noteExtensionDespiteRefusal(_ arguments: [[UInt8]], on server: SimulatedServer, at wall: Instant) {
@@ -171,8 +185,9 @@ extension Simulator {
         var copy = server.server
         copy.writeRefusal = nil
         _ = copy.reply(to: arguments, at: wall) { command, node in
-            if case .extend(let key, _, _, _) = command, refusal.effect(on: command, of: node, at: wall) == .swallowed(.integer(1)) {
-                let state = StepTrace.state(of: key, at: wall, on: node, server.clock)
+            if case .extend(let key, _, _, _) = command, refusal.effect(on: command, of: node, at: wall) == .swallowed(.integer(1)),
+                let state = self.steps?.state(of: key, at: wall, on: node, server.clock)
+            {
                 self.steps?.execute(command, of: key, from: state, to: state, on: server.number, at: self.now)
             }
             return .integer(0)

@@ -7,6 +7,7 @@ import RedlockNodeModel
 /// All times are true time in nanoseconds, and so are fencing tokens.
 struct StepTrace {
     private(set) var lines: [String] = []
+    private let floor: LockKey
     /// The locks that were used so far. `held` has those that each process believes it holds.
     private var keys: [LockKey] = []
     private var held: [Int: [LockToken: HeldLock]] = [:]
@@ -14,13 +15,14 @@ struct StepTrace {
     private var asked: Set<LockToken> = []
 
     init(_ options: SimulationOptions) {
+        floor = .floor(of: options.keyPrefix)
         // S, and what the nodes' clocks differ from true time: at the start, and because they run at different rates.
         let apart = min(1_000_000_000, options.quarantine.count / 4) + options.nodeSpread + options.gainMax * 200_000
         lines.append("{\"nodes\":\(options.nodes),\"Q\":\(options.quarantine.count),\"apart\":\(apart)}")
     }
 
-    /// The keys of a lock at a node, each with the true time of its end, and the fencing counter.
-    static func state(of key: LockKey, at wall: Instant, on node: SimulatedNode, _ clock: SimulatedClock) -> String {
+    /// The keys of a lock at a node, each with the true time of its end, the fencing counter and the floor.
+    func state(of key: LockKey, at wall: Instant, on node: SimulatedNode, _ clock: SimulatedClock) -> String {
         func end(_ expiresAt: Int64?) -> Int64 {
             expiresAt.map { clock.time(of: Instant(nanoseconds: ($0 + 1 - node.expiresEarlyBy) * 1_000_000)) } ?? .max
         }
@@ -35,9 +37,11 @@ struct StepTrace {
             default: [String]()
             }
         let isShared = entry?.value == .shared
-        var counter: Int64 = 0
-        if case .counter(let count)? = node.entry(.fence(key), at: wall)?.value { counter = trueTime(of: count) }
-        return "\"keys\":{\(keys.joined(separator: ","))},\"shared\":\(isShared),\"counter\":\(counter)"
+        func counter(of key: LockKey) -> Int64 {
+            if case .counter(let count)? = node.entry(.fence(key), at: wall)?.value { Self.trueTime(of: count) } else { 0 }
+        }
+        return
+            "\"keys\":{\(keys.joined(separator: ","))},\"shared\":\(isShared),\"counter\":\(counter(of: key)),\"floor\":\(counter(of: floor))"
     }
 
     private static func trueTime(of fence: UInt64) -> Int64 { fence == 0 ? 0 : Int64(clamping: fence) * 1_000 - Simulator.epoch }
@@ -71,7 +75,7 @@ struct StepTrace {
         lines.append("{\"at\":\(now),\"node\":\(node),\"restart\":true}")
         for key in keys {
             lines.append(
-                "{\"at\":\(now),\"lock\":\"\(key.name)\",\"node\":\(node),\(Self.state(of: key, at: wall, on: server.node, server.clock))}")
+                "{\"at\":\(now),\"lock\":\"\(key.name)\",\"node\":\(node),\(state(of: key, at: wall, on: server.node, server.clock))}")
         }
     }
 
