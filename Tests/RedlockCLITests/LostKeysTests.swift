@@ -77,6 +77,27 @@ extension EndToEnd {
             }
         }
 
+        @Test func `doctor shows a failover that follows a flush`() async throws {
+            try await withRedisServer { server in
+                let program = Program(nodes: [server.url + "?failover=1s"], variables: ["REDLOCK_TIMEOUT": "20s"])
+                func intactWords() async throws -> [Substring] { try await server.cli("GET", Self.marker).split(separator: " ") }
+                let client = try program.start(["run", "x", "--", "true"])
+                try await eventually("the client's marker") { try await intactWords().count > 1 }
+                try await server.perform("FLUSHALL")
+                try await eventually("the record of the flush") { try await intactWords().dropFirst(6).first ?? "0" != "0" }
+                client.signal(SIGTERM)
+                _ = await client.end
+                let flushed = try await program("doctor")
+                #expect(flushed.text.contains("flushed, and is paused") && !flushed.text.contains("after a failover or"), "\(flushed)")
+
+                // A promoted replica has the term marker of another server.
+                let term = try await server.cli("GET", "redlock.admitted:")
+                try await server.perform("SET", "redlock.admitted:", String(repeating: "0", count: 40) + term.dropFirst(40))
+                let both = try await program("doctor")
+                #expect(both.text.contains("flushed, and is paused") && both.text.contains("is paused after a failover"), "\(both)")
+            }
+        }
+
         @Test func `a run that gives up at once has started the pause for later runs`() async throws {
             try await withDistantFlushedServer { server, program in
                 let run = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")

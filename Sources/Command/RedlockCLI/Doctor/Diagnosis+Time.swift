@@ -12,8 +12,11 @@ extension Diagnosis {
         let summary = "\(age)\(deployment.quarantine == nil ? "; there is no quarantine" : "")"
         let unknown = nodeFindings { findingOfHidden(.uptime, .uptime, on: $0) }
         let young = nodeFindings { node in
-            // A flush also deletes the term marker, and is then the cause of both pauses.
-            if let failover = node.failover { return keyLoss(of: node)?.cause == .flush ? nil : failover.status.flatMap(pauseFinding) }
+            if let failover = node.failover {
+                // A flush also deletes the term marker, and is then the cause of both pauses. Any other origin shows a later failover.
+                let hadNoMarker = [.first, .reset].contains(failover.status?.failover?.marker.origin)
+                return hadNoMarker && keyLoss(of: node)?.cause == .flush ? nil : failover.status.flatMap(pauseFinding)
+            }
             guard let server = node.server, !server.wasReplica, let left = deployment.quarantineLeft(of: server) else {
                 return nil
             }
