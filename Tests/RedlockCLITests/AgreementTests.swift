@@ -31,7 +31,7 @@ extension EndToEnd {
             Situation(testDescription: "without INFO", reason: "NOPERM", command: "ACL SETUSER default -info"),
             Situation(testDescription: "without counters", reason: "NOPERM", command: withoutCounters),
             Situation(testDescription: "without fencing", reason: nil, command: withoutCounters, variables: unfenced),
-            Situation(testDescription: "without TIME", reason: "does not allow", command: "ACL SETUSER default -time"),
+            Situation(testDescription: "without TIME", reason: "'time'", command: "ACL SETUSER default -time"),
             Situation(testDescription: "without TIME or fencing", reason: nil, command: "ACL SETUSER default -time", variables: unfenced),
             Situation(testDescription: "without CLIENT", reason: nil, command: "ACL SETUSER default -client"),
             Situation(testDescription: "password", reason: "requires a password", command: "CONFIG SET requirepass secret"),
@@ -64,6 +64,33 @@ extension EndToEnd {
                 let variables = ["REDLOCK_PREFIX": "app:", "REDLOCK_TIMEOUT": "20s"].merging(situation.variables) { $1 }
                 try await expectAgreement(of: Program(nodes: [server.url + situation.path], variables: variables), reason: situation.reason)
                 if situation.reason == nil { #expect(try await server.cli("KEYS", "*redlock.trial*").isEmpty) }
+            }
+        }
+
+        @Test(arguments: ["pexpire", "pttl"], ["true", "false"])
+        func `for a user that may not renew locks`(command: String, fencing: String) async throws {
+            try await withRedisServer { server in
+                try await server.perform("ACL", "SETUSER", "default", "-\(command)")
+                let variables = ["REDLOCK_TIMEOUT": "20s", "REDLOCK_FENCING": fencing]
+                let program = Program(nodes: [server.url + "?throwaway=true"], variables: variables)
+                let (status, doctor) = (try await program("status"), try await program("doctor"))
+                #expect(try await program("run", "x", "--ttl", "2s", "--", "sleep", "30").status == 70)
+                #expect(status.status == 69 && status.text.contains("'\(command)'"), "\(status)")
+                #expect(doctor.status == 2 && doctor.text.contains("lacks +\(command)"), "\(doctor)")
+                for result in [status, doctor] { #expect(result.text.contains("this user may not renew locks"), "\(result)") }
+            }
+        }
+
+        @Test func `for a user that may not release locks`() async throws {
+            try await withRedisServer { server in
+                try await server.perform("ACL", "SETUSER", "default", "-del")
+                let program = Program(nodes: [server.url + "?throwaway=true"], variables: ["REDLOCK_TIMEOUT": "20s"])
+                // The run repeats its release for twice the timeout.
+                let run = try await program("run", "x", "--timeout", "2s", "--wait-for-nodes", "60s", "--", "true")
+                #expect(run.status == 0 && run.errors.contains("left to expire"), "\(run)")
+                let (status, doctor) = (try await program("status"), try await program("doctor"))
+                #expect(status.status == 0 && status.text.contains("may not release") && status.text.contains("'del'"), "\(status)")
+                #expect(doctor.status == 0 && doctor.text.contains("lacks +del") && doctor.text.contains("cannot be released"), "\(doctor)")
             }
         }
 

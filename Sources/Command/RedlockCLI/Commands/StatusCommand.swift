@@ -10,9 +10,9 @@ struct StatusCommand: AsyncParsableCommand {
         abstract: "Show node health, and whether locks can be acquired.",
         usage: "redlock status [OPTIONS]",
         discussion: """
-            Acquires and releases a test lock on all nodes concurrently, so a node that votes here also votes for redlock run. RTT is the \
-            fastest of a few round trips. A node that may evict locks, or that doesn't let clients check its state, still votes but gets a \
-            warning.
+            Acquires, renews and releases a test lock on all nodes concurrently, so a node that votes here also votes for redlock run. RTT \
+            is the fastest of a few round trips. A node still votes, but gets a warning, if it may evict locks, doesn't let clients check \
+            its state, or doesn't let this user release locks.
 
             A node is "paused" while clients ignore its votes. There are three kinds of pause:
 
@@ -62,8 +62,8 @@ struct StatusCommand: AsyncParsableCommand {
             EXIT STATUS
               0   locks can be acquired
               64  usage error
-              69  no lock can be acquired, because too few nodes can vote or a running
-                  client has a conflicting list of nodes
+              69  locks can't be acquired or renewed, because too few nodes can vote or
+                  a running client has a conflicting list of nodes
               74  the output could not be written
             """)
 
@@ -120,6 +120,8 @@ struct StatusReport: Report {
     private var conflictingClient: ConnectedClient?
     /// The indices of the nodes that do not vote only because this user lacks a permission.
     private let denying: [Int]
+    /// How many of those nodes would grant a lock, but not renew it.
+    private let denyingRenewal: Int
 
     enum CodingKeys: CodingKey { case verdict, quorum, counts, nodes, oddClients }
 
@@ -131,9 +133,8 @@ struct StatusReport: Report {
     struct Health: Sendable {
         /// The shortest of several measured round-trip times to the node, in microseconds.
         var roundTripUs: Int64
-        /// Why the node cannot vote: acquiring a test lock on it failed, or it answers too slowly. Nil if the node
-        /// passed or was not tested.
-        var fault: NodeFault?
+        /// It has no fault if the node passed or was not tested.
+        var testLock = ProbeLock.Outcome()
         var clients: ClientList?
         var warnings: [NodeWarning] = []
         /// Whether this user can lock, but can't record a loss of keys. Its clients then start no pause.
@@ -141,7 +142,7 @@ struct StatusReport: Report {
     }
 
     init(_ names: [String], _ responses: [NodeResponse<Health>], inOneCluster: Bool = false) {
-        let faults = responses.map { $0.fault ?? (try? $0.answer.get())?.fault }
+        let faults = responses.map { $0.fault ?? (try? $0.answer.get())?.testLock.fault }
         nodes = responses.enumerated().map { index, response in
             let ignoresLoss = (try? response.answer.get())?.ignoresUnrecordedLoss == true
             var row = NodeRow(names[index], response.votingStatus, faults[index], countsUnrecordedLoss: !ignoresLoss)
@@ -149,6 +150,7 @@ struct StatusReport: Report {
             guard let health = try? response.answer.get(), let server = response.votingStatus?.identity else { return row }
             row.roundTripUs = health.roundTripUs
             row.addServerDetails(server, serverWarnings: health.warnings)
+            if let warning = health.testLock.releaseWarning { row.warnings = (row.warnings ?? []) + [warning] }
             return row
         }
         quorum = Quorum(nodes: nodes.count).needed
@@ -160,6 +162,7 @@ struct StatusReport: Report {
             nodes: nodes.count, answering: answering.count - secondNames,
             voting: nodes.count { $0.state == .votes })
         denying = faults.indices.filter { faults[$0]?.deniesOnlyThisUser == true }
+        denyingRenewal = denying.count { (try? responses[$0].answer.get())?.testLock.deniesRenewal == true }
         verdict = counts.voting >= quorum ? .available : .unavailable
     }
 
@@ -179,12 +182,12 @@ struct StatusReport: Report {
             }
             var health = Health(roundTripUs: best.count / 1000)
             if votingStatus.quarantine == nil, Preflight.refusal(of: votingStatus.identity) == nil {
-                do throws(NodeFault) { health.fault = try await deployment.takeTestLock(on: node, roundTrip: best) } catch {
-                    health.fault = error
+                do throws(NodeFault) { health.testLock = try await deployment.takeTestLock(on: node, roundTrip: best) } catch {
+                    health.testLock.fault = error
                 }
-                health.fault = health.fault ?? deployment.latencyFault(best)
+                health.testLock.fault = health.testLock.fault ?? deployment.latencyFault(best)
             }
-            if votingStatus.hasUnrecordedLoss, health.fault == nil, Preflight.refusal(of: votingStatus.identity) == nil {
+            if votingStatus.hasUnrecordedLoss, health.testLock.fault == nil, Preflight.refusal(of: votingStatus.identity) == nil {
                 let marker = IntactMarkerProbe(prefix: deployment.prefix, usesScripts: deployment.usesScripts)
                 health.ignoresUnrecordedLoss = try await marker.isDenied(on: node)
             }
@@ -252,7 +255,8 @@ struct StatusReport: Report {
             return "\(votes): \(isAvailable ? "locks can be taken" : "no lock can be taken")"
         }
         let answering = NodeShare(counts.answering, of: counts.nodes).subject(of: "answer", "answers")
-        return "\(answering), but this user may not take locks; whether other users can was not tried"
+        let verb = counts.voting + denyingRenewal >= quorum ? "renew" : "take"
+        return "\(answering), but this user may not \(verb) locks; whether other users can was not tried"
     }
 
     private var votes: String {

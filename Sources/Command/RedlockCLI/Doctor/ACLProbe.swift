@@ -17,6 +17,8 @@ struct ACLPermission: Sendable, Hashable {
     /// permission.
     enum Purpose: String, Sendable, CaseIterable {
         case locks = "A node cannot vote if the user may not run the commands of a lock."
+        case renewing = "Locks cannot be renewed there, so a holder loses its lock after one TTL."
+        case releasing = "Locks cannot be released there, so each one stays held until it expires."
         case reloading = "Holders can lose their locks when the server forgets its scripts, as after SCRIPT FLUSH."
         case waiting = "Clients cannot wait in line there, so some may wait much longer than others."
         case sharing = "Locks cannot be shared there."
@@ -118,11 +120,12 @@ struct ACLProbe: Sendable {
         if database != 0 { attempt(.locks, ["SELECT", "\(database)"]) }
         if usesScripts {
             // The commands that the scripts call, and the acquire without a script.
-            attempt(.locks, ["SET", name, value, "NX", "PX", ttl], ["GET", name], ["PTTL", name], ["PEXPIRE", name, ttl])
+            attempt(.locks, ["SET", name, value, "NX", "PX", ttl])
+            attempt(.renewing, ["GET", name], ["PTTL", name], ["PEXPIRE", name, ttl])
             if usesFencing { attempt(.locks, ["SET", fence, "1", "PX", ttl], ["GET", fence]) }
             for script in LockScripts.all { attempt(.locks, ["SCRIPT", "LOAD", script.source]) }
         }
-        for command in probeLock.commands { attempt(.locks, command) }
+        for step in probeLock.steps { attempt(step.purpose, step.command) }
         // The scripts for fencing tokens, terms, wait queues and readers read the clock.
         let scriptPurposes: [ACLPermission.Purpose] = usesScripts ? [.waiting, .sharing] : []
         let needsClock = usesScripts && usesFencing || discovery != nil
@@ -165,8 +168,8 @@ struct ACLProbe: Sendable {
         attempt(.tools, ["EXISTS", name], ["GET", queue], ["GET", requests], ["GET", readers])
         if discovery == nil { attempt(.tools, ["GET", admitted]) }
         attempt(.tools, ["SCAN", "0", "COUNT", "1"], ["CLIENT", "LIST", "ID", "0"])
-        if usesScripts { attempt(.locks, ["DEL", name]) }
-        if usesScripts, usesFencing { attempt(.locks, ["DEL", fence]) }
+        if usesScripts { attempt(.releasing, ["DEL", name]) }
+        if usesScripts, usesFencing { attempt(.releasing, ["DEL", fence]) }
     }
 
     /// Removes the attempts that use a database, and returns the rules for the commands that then remain untested.

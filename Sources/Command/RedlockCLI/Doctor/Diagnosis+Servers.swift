@@ -160,9 +160,10 @@ extension Diagnosis {
         let missing = nodeFindings { node in
             let advice = ACLAdvice(node: node)
             guard !advice.missing.isEmpty else { return nil }
+            let renewal = node.isDeniedOnlyRenewal ? ACLPermission.Purpose.renewing.rawValue : nil
             return Finding(
                 .rights, node.mayLock ? .warning : .error, advice.statement, advice.remedy,
-                why: node.mayLock ? Self.consequences(ofLacking: advice.missing) : nil)
+                why: node.mayLock ? Self.consequences(ofLacking: advice.missing) : renewal)
         }
         let doubt = facts.allSatisfy(\.isInDatabase) ? nil : "the rights to keys were not tried, because a database could not be selected"
         return ok(.rights, "the users have all rights that locks need", doubt: doubt, unless: unknown + missing)
@@ -175,7 +176,9 @@ extension Diagnosis {
     }
 
     var writes: [Finding] {
-        let untried = facts.filter { !$0.mayLock || !$0.isInDatabase || $0.fault != nil || $0.refusal != nil }
+        let untried = facts.filter {
+            !$0.mayLock || !$0.hasRights(for: .releasing) || !$0.isInDatabase || $0.fault != nil || $0.refusal != nil
+        }
         let tried = untried.isEmpty ? "all nodes" : "\(NodeShare(facts.count - untried.count, of: facts.count))"
         let doubt = facts.count - untried.count >= needed ? nil : "a test key could be tried on too few nodes"
         return checkEachNode(.writes, otherwise: "\(tried) accepted and deleted a test key", doubt: doubt) { node in

@@ -98,7 +98,8 @@ extension Diagnosis {
         let voters = votes == 0 && denying > 0 ? "at most \(NodeShare(denying, of: facts.count))" : "\(NodeShare(votes, of: facts.count))"
         let count = "\(voters) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
         if votes < needed, eventualVotes + denying >= needed, denying > 0 {
-            let detail = "this user may not take locks; whether other users can was not tried"
+            let granting = eventualVotes + facts.count { $0.deniesOnlyThisUser && $0.isDeniedOnlyRenewal }
+            let detail = "this user may not \(granting >= needed ? "renew" : "take") locks; whether other users can was not tried"
             return [Finding(.quorum, .error, detail, "run doctor as the clients' user; if this is that user, see rights")]
         }
         if votes < needed {

@@ -89,11 +89,16 @@ struct NodeFacts: Sendable {
         return memory.used / 9 >= memory.limit / 10
     }
 
-    /// Whether the user has all ACL permissions that locking itself needs.
-    var mayLock: Bool { missing.allSatisfy { !$0.purposes.contains(.locks) } }
+    func hasRights(for purpose: ACLPermission.Purpose) -> Bool { missing.allSatisfy { !$0.purposes.contains(purpose) } }
+
+    /// Whether the user has all ACL permissions that it needs to acquire a lock and to keep it.
+    var mayLock: Bool { hasRights(for: .locks) && hasRights(for: .renewing) }
+
+    /// Whether the user could acquire a lock, but would lose it at the first renewal.
+    var isDeniedOnlyRenewal: Bool { hasRights(for: .locks) && !hasRights(for: .renewing) }
 
     /// Whether the user can lock, but can't use the marker that records evictions and flushes.
-    var isDeniedIntactMarker: Bool { mayLock && missing.contains { $0.purposes.contains(.detectingLosses) } }
+    var isDeniedIntactMarker: Bool { mayLock && !hasRights(for: .detectingLosses) }
 
     /// Why the node cannot vote, regardless of any restart quarantine.
     var voteFault: NodeFault? {
@@ -301,7 +306,7 @@ struct NodeFactCollector: Sendable {
 
     private func timeWrites(_ node: ConnectedNode, _ facts: inout NodeFacts) async throws(NodeFault) {
         guard facts.voteFault == nil, facts.isInDatabase, let roundTrip = facts.roundTrips.first else { return }
-        do throws(NodeFault) { facts.writeFault = try await deployment.takeTestLock(on: node, roundTrip: roundTrip) } catch {
+        do throws(NodeFault) { facts.writeFault = try await deployment.takeTestLock(on: node, roundTrip: roundTrip).fault } catch {
             // The `ACLProbe` has sent the same commands, and has judged their error replies.
             if !error.isRefusal { throw error }
         }
@@ -334,8 +339,7 @@ struct NodeFactCollector: Sendable {
         facts.file.read(replies)
         // If the doctor is the default user, the `ACLProbe` has tried that user's rights, which needs no ACL DRYRUN.
         guard facts.file.isReplayed == nil, facts.user == "default", facts.isInDatabase else { return }
-        let mayShare = !facts.missing.contains { $0.purposes.contains(.sharing) }
-        if facts.mayLock, mayShare { facts.file.isReplayed = true }
+        if facts.mayLock, facts.hasRights(for: .releasing), facts.hasRights(for: .sharing) { facts.file.isReplayed = true }
     }
 
     /// Reads the settings that matter only for failover, and completes the identity as a library client's handshake does.
