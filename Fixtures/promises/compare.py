@@ -33,7 +33,7 @@ HELD = ["orders", "issue#12", "slot1", "a*b?[c]", "catalog --shared", "catalog -
 WAITER = f"{'a' * 32} waiter"
 NAMES = ["orders", "catalog", "pool", "free", "issue", "issue#12", "user", "page?id=1", "slot[1]", "slot*", "a*b?[c]"]
 COMMANDS = (
-    ["status", "doctor", "list [^x]*", "list slot[1]", "watch [^x]* --count 8 --interval 500ms", "jobs"]
+    ["status", "doctor", "list [^x]*", "list slot[1]", "watch [^x]* --count {samples} --interval 500ms", "jobs"]
     + ["admit --yes", "jobs report --retire", "release orders --token wrong"]
     + [f"inspect {name}" for name in NAMES]
     + [f"release {name} --force --yes" for name in NAMES]
@@ -56,6 +56,7 @@ class Situation:
     nodes_up: int = 3
     database: int = 0
     unrelated_keys: int = 0
+    samples: int = 8
 
 
 SITUATIONS = [
@@ -64,7 +65,8 @@ SITUATIONS = [
     Situation("no TIME", user="without-time"),
     Situation("no SCAN", user="without-scan"),
     Situation("wrong URL", database=99),
-    Situation("200,000 keys", unrelated_keys=200_000),
+    # `watch` scans 20,000 keys per sample, and more only if the machine is fast. With too few samples, it would miss locks.
+    Situation("200,000 keys", unrelated_keys=200_000, samples=14),
     Situation("one node down", nodes_up=2),
     Situation("no quorum", nodes_up=1),
 ]
@@ -159,8 +161,12 @@ def observe(redlock: str, command: str, servers: list[Server], situation: Situat
     observed["status"] = [str(result.returncode)]
     observed["commands"] = [str(sum(server.count_commands() for server in running))]
     is_stream = command.startswith("watch")
-    for document in result.stdout.splitlines() if is_stream else [result.stdout or "{}"]:
-        for path, value in fields(json.loads(document), "json"):
+    documents = [json.loads(text) for text in (result.stdout.splitlines() if is_stream else [result.stdout or "{}"])]
+    if is_stream and situation.unrelated_keys:
+        # Until the scan has finished, a summary counts only the locks that the scan has reached by then.
+        documents = [document for document in documents[:-1] if document["event"] != "summary"] + documents[-1:]
+    for document in documents:
+        for path, value in fields(document, "json"):
             observed[path].append(value)
     if is_stream:
         # The order of events depends on how far each scan gets within an interval.
@@ -212,7 +218,8 @@ def compare(binaries: list[str], situation: Situation) -> list[str]:
             server.call("EVAL", FILL, "0", str(situation.unrelated_keys))
         for server in servers[situation.nodes_up:]:
             server.stop()
-        found = [line for command in COMMANDS for line in differences(binaries, command, servers, situation)]
+        commands = [command.format(samples=situation.samples) for command in COMMANDS]
+        found = [line for command in commands for line in differences(binaries, command, servers, situation)]
     return found
 
 
