@@ -69,6 +69,7 @@ struct Handshake {
         isFullyIdentified = if case .listening = kind { false } else { true }
         var steps: [Step] = []
         if let credentials { steps.append(.authenticate(credentials)) }
+        // If SELECT fails, the later steps run in database 0. None may change a key, and its error ends the connection before their replies.
         if database != 0, kind != .bare { steps.append(.select(database: database)) }
         steps.append(.setName)
         if let intactMarker { steps.append(.readIntactMarker(key: intactMarker)) }
