@@ -50,7 +50,9 @@ extension EndToEnd {
             slips += ["%", "nodes: [%]", "nodes: [{url: redis://:a,%@b}]", "%: a\n%: b", "a: \"%", "a: *%"].map { Slip(file: $0) }
             slips += ["nodes", "config"].map { Slip(variables: [$0: "%"]) }
             let parameters = ["ca", "servername", "tls", "db", "failover", "voters", "accept", "throwaway", "insecure", "password"]
-            slips += (parameters.map { "\($0)=%" } + ["cert=%&key=%"]).map { Slip(arguments: ["status", "--node", "\(server)?\($0)"]) }
+            slips += (parameters.map { "\($0)=%" } + ["cert=%&key=%", "ca=\(files.authorityPath)&servername=%.a"]).map {
+                Slip(arguments: ["status", "--node", "\(server)?\($0)"])
+            }
             slips += ["--node", "--config", "--max-ttl", "--failover", "--timeout", "--password", "-a"].map {
                 Slip(arguments: ["status", $0, "%"])
             }
@@ -82,6 +84,12 @@ extension EndToEnd {
                 }
             }
             withExtendedLifetime(authority) {}
+        }
+
+        @Test(arguments: ["PGPASSWORD=\(secret)", "PGPASSWORD=a/\(secret)", "PGPASSWORD=\(secret) psql"])
+        func `in a variable assignment before the command`(assignment: String) async throws {
+            let result = try await Program(nodes: [LoopbackServer.refusing])("run", "x", "--", assignment, "true")
+            #expect(result.status == 127 && result.errors.contains("assignment") && !result.errors.contains(Self.secret), "\(result)")
         }
 
         @Test func `in the process list, even of an outer run`() async throws {

@@ -154,10 +154,12 @@ struct TLSTests {
         try await withTLS(authority, hosts: ["redis.example.com"]) { server async throws in
             let url = "rediss://127.0.0.1:\(server.port)?ca=\(authority.certificatePath)"
             try await withNode("\(url)&servername=redis.example.com") { try await $0.waitUntilUp() }
-            try await expectTLSFault("\(url)&servername=other.example.com", Self.otherName("redis.example.com", not: "other.example.com"))
+            try await expectTLSFault(
+                "\(url)&servername=other.example.com", Self.otherName("redis.example.com", not: "the name in servername"))
         }
         try await withTLS(authority, hosts: ["localhost"]) { server async throws in
-            try await expectTLSFault("\(server.url)&servername=redis.example.com", Self.otherName("localhost", not: "redis.example.com"))
+            try await expectTLSFault(
+                "\(server.url)&servername=redis.example.com", Self.otherName("localhost", not: "the name in servername"))
         }
     }
 

@@ -26,6 +26,12 @@ package enum SecretArguments {
         return separator + "://".utf8.count
     }
 
+    /// The error for a missing program whose name is a variable assignment; nil for any other name. The value may be a password.
+    package static func assignmentFault(ofProgram name: String) -> String? {
+        guard name.prefixMatch(of: #/[A-Za-z_]\w*=/#.matchingSemantics(.unicodeScalar)) != nil else { return nil }
+        return "the command begins with a variable assignment, which only a shell understands; export the variable instead"
+    }
+
     /// An error message of the argument parser, with the position of each argument in place of its text.
     ///
     /// - Parameter arguments: all arguments, beginning with the program's name.

@@ -150,10 +150,10 @@ package struct URLSpelling: Hashable, Sendable {
         serversUseTLS && !isSetForServers && sentinelTLS == .asServers ? name : option(name)
     }
 
-    /// How a message names the host that a certificate had to match. A `servername` without a dot may be a misplaced password.
+    /// How a message names the host that a certificate had to match. A `servername` may be a misplaced password.
     func shown(expectedName name: String) -> String {
         let isSet = (role == .sentinel ? sentinelServerName : serverName) != nil
-        return isSet && !name.contains(".") ? "the name in \(option("servername"))" : name
+        return isSet ? "the name in \(option("servername"))" : name
     }
 
     /// The parameters that verify `name` in this server's certificate, and leave the check of Sentinels as it is.

@@ -92,6 +92,17 @@ import Testing
         #expect(plan.command.contains("--duration 45s") && service.givenDuration == .seconds(45))
     }
 
+    @Test func `a run is repeated without the tokens and passwords in its commands`() throws {
+        let check = #"PGPASSWORD=sesame psql; redlock release a --token 'sesame'; redlock release b --token "$T""#
+        let command = try TestCommand.parse(["--check", check, "--", "true", "--token", "sesame", "--token=sesame"]).plans().run.command
+        #expect(!command.contains("sesame") && command.contains(#"--token "$T""#), "\(command)")
+    }
+
+    @Test func `a variable assignment before the command is not repeated`() {
+        let error = #expect(throws: (any Error).self) { try TestCommand.parse(["--check", "true", "--", "PGPASSWORD=sesame", "true"]) }
+        #expect(error.map(TestCommand.message)?.contains("sesame") == false)
+    }
+
     @Test func `a lost lock is no crash only for redlock run`() {
         #expect(ServicePlan(command: ["env", "bin/redlock", "run", "a", "--", "job"], check: "true").normalStatuses == [0, 70, 75])
         #expect(ServicePlan(command: ["swift", "run", "redlock"], check: "true").normalStatuses == [0])

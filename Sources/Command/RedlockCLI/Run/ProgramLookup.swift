@@ -19,7 +19,7 @@ enum ProgramLookup {
             // Remember the error but keep searching: a later directory may have an executable file.
             if isPath || ![ENOENT, ENOTDIR].contains(code) { failure = Self.failure(candidate, code) }
         }
-        throw failure
+        throw SecretArguments.assignmentFault(ofProgram: Escaping.text(command)).map { CommandFailure(ExitStatus.notFound, $0) } ?? failure
     }
 
     /// The errno value that explains why the path cannot be executed, or nil if it can.

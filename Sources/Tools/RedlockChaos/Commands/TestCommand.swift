@@ -117,6 +117,7 @@ struct TestCommand: AsyncParsableCommand {
         for name in [program] + (isCheckPath ? [check] : []) where (try? Program(name)) == nil {
             // In CI this usually means that a build has failed, and the previous build's verdict must not pass for this one's.
             if let report = output.report { try? ReportFolder(report).clear() }
+            if let fault = SecretArguments.assignmentFault(ofProgram: name) { throw ValidationError(fault) }
             throw ValidationError("\(Escaping.name(name)) was not found, or is not executable; write a program in PATH, or its path")
         }
         if (try? Program(check)) == nil, (try? Program("./\(check)")) != nil {

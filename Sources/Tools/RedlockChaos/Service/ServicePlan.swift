@@ -50,10 +50,11 @@ struct ServicePlan: Sendable {
 
     func maskingPasswords(in text: String) -> String { storage?.maskingPasswords(in: text) ?? text }
 
-    /// A word of the user's commands without the storage's passwords, and without that of any URL, unless a variable supplies it.
+    /// A word of the user's commands without passwords and lock tokens, unless a variable supplies them.
     private func masked(_ word: String) -> String {
         maskingPasswords(in: word).replacing(#/(://[^\s:/@]*:)[^\s$]\S*@/#) { "\($0.1)***@" }
             .replacing(#/([?&](?:sentinel_)?pass(?:word)?=)[^\s$&'"][^\s&'"]*/#) { "\($0.1)***" }
+            .replacing(#/((?:--token[=\s]\s*|PASSWORD=)['"]?)[^\s$'"][^\s;'"]*/#) { "\($0.1)***" }
     }
 
     /// The command line that repeats a run.
@@ -67,7 +68,8 @@ struct ServicePlan: Sendable {
         if timeout != Self.defaultTimeout { words += ["--timeout", timeout.argument] }
         if server != RedisServer.Options.defaultProgram { words += ["--server", server] }
         if let storage { words += ["--storage", storage.masked] }
-        words += ["--seed", "\(plan.seed)", "--check", masked(check), "--"] + command.map(masked)
+        words += ["--seed", "\(plan.seed)", "--check", masked(check), "--"]
+        words += zip([""] + command, command).map { $0 == "--token" ? "***" : masked($1) }
         return words.map(Quoting.shellWord).joined(separator: " ")
     }
 }
