@@ -60,6 +60,28 @@ import Testing
         #expect(try program.text("out.jsonl").hasPrefix("{\"at\":"))
     }
 
+    @Test("A replay replaces its own output, but no other file", arguments: ["--timeline", "--history", "--steps"])
+    func usersFile(option: String) async throws {
+        let program = try ChaosProgram()
+        let path = "\(program.folder.path)/out"
+        for _ in 0..<2 { #expect(try await ChaosProgram.run("replay", "7", option, path).status == 0) }
+        try "<svg id='mine'/>".write(toFile: path, atomically: false, encoding: .utf8)
+        #expect(try await ChaosProgram.run("replay", "7", option, path).status == 64)
+        #expect(try program.text("out") == "<svg id='mine'/>")
+    }
+
+    @Test("A suite refuses a user's file before its first run", arguments: ["04-watched/report.html", "04-watched/clients/client-1.log"])
+    func usersFileInSuite(name: String) async throws {
+        let program = try ChaosProgram()
+        let file = URL(filePath: "\(program.folder.path)/\(name)")
+        try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
+        try Data("mine".utf8).write(to: file)
+        let result = try await ChaosProgram.run("suite", "quick", "--report", program.folder.path)
+        #expect(result.status == 2 && result.output.contains("a file \(file.lastPathComponent) that"), "\(result.output)")
+        #expect(!FileManager.default.fileExists(atPath: "\(program.folder.path)/01-mix"))
+        #expect(try program.text(name) == "mine")
+    }
+
     @Test("A file that a replay cannot write is wrong usage, and no violation", arguments: ["--timeline", "--history", "--steps"])
     func missingFolder(option: String) async throws {
         let result = try await ChaosProgram.run("replay", "7", option, "/none/out")

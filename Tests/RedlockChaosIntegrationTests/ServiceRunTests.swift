@@ -228,6 +228,14 @@ struct ServiceRunTests {
         }
     }
 
+    @Test func `a check is not sent to the nodes that only the copies get`() async throws {
+        try await withRedisServer { real in
+            let check = "'\(Self.redlock)' status --node \(real.url)"
+            let (status, output) = try await run(Self.calm, check: check, Self.redlock, "run", "a", "--", "sleep", "0.2")
+            #expect(status == 3 && output.contains(/in\s+the\s+check,\s+use\s+no\s+locks/), "\(output)")
+        }
+    }
+
     @Test func `a run without a lock is unknown`() async throws {
         let (status, output) = try await run(Self.calm + " --timeout 1s", "true")
         #expect(status == 3 && output.contains("no copy took a lock"), "\(output)")

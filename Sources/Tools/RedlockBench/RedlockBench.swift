@@ -54,6 +54,8 @@ struct RedlockBench: AsyncParsableCommand {
             throw ValidationError("there is no workload \(name); write one of \(Workload.all.map { $0.name }.joined(separator: ", "))")
         }
         if chosen?.isEmpty == true { throw ValidationError("--only names no workload; write W1, for example") }
+        let refusal = OutputFile.refusal(of: plot, for: "--plot") { $0.hasPrefix("<svg ") && $0.contains(Plot.title) }
+        if let refusal { throw ValidationError(refusal) }
     }
 
     /// The names of the workloads that `--only` selects, or nil for all workloads.
@@ -83,7 +85,7 @@ struct RedlockBench: AsyncParsableCommand {
         if let plot {
             let picture = Plot(bench.results)?.svg
             if picture == nil { bench.results.notes.append("--plot: there is no picture, because it shows W4, which was not measured.") }
-            do { try picture?.write(toFile: plot, atomically: true, encoding: .utf8) } catch {
+            do { try picture?.write(toFile: plot, atomically: false, encoding: .utf8) } catch {
                 bench.results.notes.append("--plot: \(plot) cannot be written; name a file in a folder that exists and is writable.")
                 bench.results.hasFailed = true
             }

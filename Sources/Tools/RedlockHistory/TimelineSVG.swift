@@ -60,6 +60,15 @@ package struct TimelineSVG {
         keys = NodeKey.all(in: history)
     }
 
+    /// The end of the opening tag, and the first element. Every timeline has them.
+    private static let background = """
+        font-family="monospace" font-size="11">
+        <rect width="100%" height="100%" fill="white"/>
+        """
+
+    /// Whether a file that begins with `text` is a timeline.
+    package static func isBeginning(_ text: String) -> Bool { text.hasPrefix("<svg ") && text.contains(background) }
+
     package var text: String {
         let processes = Set(history.operations.map(\.process).filter { $0 >= 0 })
         let rows = Set(processes.map(Row.process) + keys.map { Row.node($0.node) } + bands.map(\.row)).sorted()
@@ -97,8 +106,7 @@ package struct TimelineSVG {
         parts += axis(at: bottom)
         if let evidence { parts.append(Self.text(evidence.sentence, left, 16, "#c00", "font-weight=\"bold\"")) }
         return """
-            <svg xmlns="http://www.w3.org/2000/svg" width="\(Int(width + left + 30))" height="\(bottom + 50 + 15 * marks.count)" font-family="monospace" font-size="11">
-            <rect width="100%" height="100%" fill="white"/>
+            <svg xmlns="http://www.w3.org/2000/svg" width="\(Int(width + left + 30))" height="\(bottom + 50 + 15 * marks.count)" \(Self.background)
             \(parts.filter { !$0.isEmpty }.joined(separator: "\n"))
             </svg>
 

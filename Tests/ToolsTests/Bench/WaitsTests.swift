@@ -1,3 +1,4 @@
+import ArgumentParser
 import Foundation
 import TestSupport
 import Testing
@@ -28,6 +29,17 @@ import Testing
         for text in ["a &lt; b", "other", "8.2 s", "200 ms", "0–260", "100 ms", "1 s", "10 s"] {
             #expect(svg.contains(">\(text)<"), "\(text)")
         }
+    }
+
+    @Test func `a chart replaces an earlier chart, but no other picture`() throws {
+        let file = FileManager.default.temporaryDirectory.appending(path: "redlock-bench-test-\(UUID()).svg")
+        defer { try? FileManager.default.removeItem(at: file) }
+        var results = Results()
+        results.waits.append(waits("a", seconds: [0.1, 8.2]))
+        try Data(try #require(Plot(results)).svg.utf8).write(to: file)
+        _ = try RedlockBench.parse(["--plot", file.path])
+        try Data("<svg id='mine'/>".utf8).write(to: file)
+        #expect(throws: (any Error).self) { try RedlockBench.parse(["--plot", file.path]) }
     }
 
     @Test("The JSON output of the Python script is decoded as a trial")

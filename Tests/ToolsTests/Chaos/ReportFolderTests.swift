@@ -43,6 +43,18 @@ import Testing
         #expect(try String(contentsOfFile: "\(folder.path)/\(name)", encoding: .utf8) == "mine")
     }
 
+    @Test func `a report that a user has written over is the user's`() async throws {
+        let plan = RunPlan(folder: folder.path)
+        _ = await RunResult.conclude(plan, screen: RunScreen(isQuiet: true)) {
+            let clients = folder.claimFolder("clients")
+            try clients.prepare()
+            for name in ["client-1.log", "client-2.log"] { try Data().write(to: URL(filePath: clients.claim(name))) }
+            return RunResult(plan, .valid, reason: "")
+        }
+        for name in ["verdict.json", "clients/client-1.log"] { try add(name, "mine") }
+        #expect(try filesAfterPreparing() == ["verdict.json", "clients", "clients/client-1.log"])
+    }
+
     @Test func `a file or a link that appears during the run is not replaced`() throws {
         try add("report.html", "mine")
         try FileManager.default.createSymbolicLink(atPath: "\(folder.path)/node-1.log", withDestinationPath: "report.html")

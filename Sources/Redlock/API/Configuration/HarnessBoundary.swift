@@ -34,8 +34,8 @@ package enum HarnessBoundary {
     }
 
     package static func refusal(of node: String) -> String {
-        "\(node) is refused, because it is not one of the nodes of `redlock-chaos test`; take the nodes from REDLOCK_NODES, "
-            + "and not from --config or --node"
+        "\(node) is refused, because it is not one of the nodes of `redlock-chaos test`; in the service, take the nodes from "
+            + "REDLOCK_NODES, and not from --config or --node; in the check, use no locks, because it gets no nodes"
     }
 
     private static func addresses(of node: NodeEndpoint) -> [NodeEndpoint.Address] { [node.address] + (node.failover?.witnesses ?? []) }

@@ -10,6 +10,9 @@ struct Plot: Sendable {
     /// The range of the time axis, from one power of ten to another.
     private let seconds: ClosedRange<Double>
 
+    /// Also tells an earlier chart from a user's picture.
+    static let title = "<title>redlock-bench</title>"
+
     private static let width = 720.0
     private static let axisLeft = 200.0
     private static let axisRight = 530.0
@@ -43,7 +46,7 @@ struct Plot: Sendable {
         }
         return """
             <svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 \(Self.width) \(bottom + 34)" width="\(Self.width)" height="\(bottom + 34)">
-            <title>redlock-bench</title>
+            \(Self.title)
             <style>
             .paper { fill: #ffffff; } text { font: 11px system-ui, sans-serif; fill: #1f2328; }
             .title { font-weight: 600; font-size: 13px; } path { stroke: #d1d9e0; stroke-width: .6; }

@@ -43,12 +43,19 @@ struct Suite: AsyncParsableCommand {
     func run() async throws {
         let output = options.output
         let folder = ReportFolder(output.folder)
-        // Also removes the verdicts of runs that this suite may not reach.
-        try await ProgressLine().orHarnessFailure { try folder.prepare() }
-        var rows: [SuiteRow] = []
-        for (index, part) in parts.enumerated() where !Interruption.hasCome {
+        let runs = try parts.enumerated().map { index, part in
             let name = String(format: "%02d", index + 1) + "-" + part.name.replacing(" ", with: "-")
-            let row = await row(part.name, try plan(part, seed: seed + UInt64(index), folder: folder.claimFolder(name).path))
+            return (title: part.name, folderName: name, plan: try plan(part, seed: seed + UInt64(index), folder: "\(folder.path)/\(name)"))
+        }
+        try await ProgressLine().orHarnessFailure {
+            // Also removes the verdicts of runs that this suite may not reach.
+            try folder.prepare(needing: runs.map(\.folderName).contains)
+            for run in runs { try run.plan.refuseUsersFiles() }
+        }
+        var rows: [SuiteRow] = []
+        for (index, run) in runs.enumerated() where !Interruption.hasCome {
+            _ = folder.claimFolder(run.folderName)
+            let row = await row(run.title, run.plan)
             if index == 0, !output.json { print(SuiteRow.titles) }
             print(output.json ? row.json() : row.text)
             fflush(nil)

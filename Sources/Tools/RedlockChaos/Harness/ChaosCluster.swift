@@ -156,8 +156,10 @@ struct ChaosCluster: RunStage {
 }
 
 extension NodeClocks {
+    static let folderName = "clocks"
+
     fileprivate init(inReportOf plan: RunPlan) async throws {
-        let folder = ReportFolder(plan.folder).claimFolder("clocks")
+        let folder = ReportFolder(plan.folder).claimFolder(Self.folderName)
         let names = Self.fileNames(nodes: plan.nodes)
         try folder.prepare(needing: names.contains)
         for name in names { try folder.claim(name) }

@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import RedisServers
 import RedlockCore
 import RedlockHistory
 import RedlockNode
@@ -31,6 +32,7 @@ extension RunReport {
         } catch {
             report = failure(of: plan, error, screen: screen)
         }
+        folder.seal()
         if report.run.word != .valid, let remark = Interruption.remark { report.run.reason += " (\(remark))" }
         guard let error = report.save(in: folder) else { return report }
         let problem = "the report cannot be written to \(Quoting.oneLine(plan.folder)): \(ReportFolder.cause(of: error))"
@@ -62,6 +64,14 @@ extension RunReport {
 }
 
 extension RunPlan {
+    /// Throws if the run would find a user's file under a name that it needs.
+    func refuseUsersFiles() throws(ToolFailure) {
+        try ReportFolder(folder).refuseUsersFiles(where: mayWrite)
+        try ReportFolder("\(folder)/\(ClientProcesses.folderName)").refuseUsersFiles(where: ClientProcesses.mayWrite)
+        guard faults.contains(where: { $0.needs.contains(.clocks) }) else { return }
+        try ReportFolder("\(folder)/\(NodeClocks.folderName)").refuseUsersFiles(where: NodeClocks.fileNames(nodes: nodes).contains)
+    }
+
     /// Whether the run may write a file of this name directly into its folder.
     fileprivate func mayWrite(_ name: String) -> Bool {
         let reports = service == nil ? ["history.jsonl", "report.html"] : [Transcript.fileName, ServiceStage.dataFileName]
