@@ -140,6 +140,15 @@ extension EndToEnd {
                     #expect(try await program("release", "backup", "--force", "--yes").status == 0)
                     #expect(try await export(over: sample) == 0)
                     #expect(try await program("jobs", "--export", path).status == 0)
+                    // Nothing else remains of the retirement and the resumption.
+                    let record = try await server.cli("GET", "redlock.job:purge")
+                    try #require(record.contains(#/ revision=\d+/#), "\(record)")
+                    try await server.perform("SET", "redlock.job:purge", record.replacing(#/ revision=\d+/#, with: ""))
+                    #expect(try await program("jobs", "--export", path).status == 0)
+
+                    let appended = try await program.shell(
+                        "echo started >'\(path)'; '\(Program.path)' jobs --export /dev/stdout >>'\(path)'")
+                    #expect(appended.status == 75 && appended.errors.contains("--export -"), "\(appended)")
                 }
             }
         }

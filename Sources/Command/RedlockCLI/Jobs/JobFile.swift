@@ -142,12 +142,6 @@ enum JobFile {
 
     // MARK: Files
 
-    /// Whether writing to `path` would destroy anything. Devices and pipes keep nothing.
-    static func hasContents(at path: String) -> Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size > 0
-    }
-
     /// Reads a file or a stream, but no further than is needed to see that it is too large.
     static func read(from path: String) throws(Fault) -> Data {
         let descriptor = path == standardStream ? STDIN_FILENO : open(path, O_RDONLY)

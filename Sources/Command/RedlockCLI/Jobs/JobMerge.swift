@@ -88,7 +88,10 @@ struct JobMerge: Sendable {
     /// Whether the file knows something that the nodes together do not, so that an export would lack it.
     var isAheadOfNodes: Bool {
         let known = JobRecord.merged(readNodes.compactMap(\.record), at: timeMs)
-        return saved.record != nil && saved.record != known && job.record != known || !readNodes.contains(where: hasCooldown)
+        var merged = job.record
+        // A revision only orders an operator's changes. If a change still has an effect, another field differs too.
+        merged?.revision = known?.revision ?? 0
+        return saved.record != nil && saved.record != known && merged != known || !readNodes.contains(where: hasCooldown)
     }
 
     func isLacking(onNode index: Int) -> Bool { nodes[index].map { !hasJob($0) } ?? false }

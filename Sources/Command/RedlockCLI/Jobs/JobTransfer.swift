@@ -52,12 +52,12 @@ struct JobTransfer {
 
     /// Throws if `path` has anything that a new export would not have, because the file may be its only copy.
     private mutating func refuseLoss(ofFileAt path: String, replacedBy jobs: [StoredJob]) async throws(CommandFailure) {
-        guard JobFile.hasContents(at: path) else { return }
-        func refusal(_ cause: String, remedy: String = "export to a new file") -> CommandFailure {
+        guard OutputFile.hasContents(at: path) else { return }
+        func refusal(_ cause: String, remedy: String) -> CommandFailure {
             CommandFailure(ExitStatus.notObtained, "\(Escaping.name(path)) was not replaced, because \(cause); \(remedy)")
         }
         guard let saved = try? JobFile.jobs(in: JobFile.read(from: path), prefix: deployment.prefix) else {
-            throw refusal("it cannot be read as an export")
+            throw refusal("it cannot be read as an export", remedy: "export to a new file, or to standard output with --export -")
         }
         // A process may have restored a record since the export was read.
         let recorded = Set(jobs.filter { $0.record != nil }.map { Array($0.name.utf8) })
