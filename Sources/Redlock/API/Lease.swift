@@ -51,6 +51,8 @@ extension Redlock {
         let acquirer: LockAcquirer
         /// One lease for each resource if this lease came from a call with a list of resources; otherwise empty.
         let parts: [Lease]
+        /// The combined state of the `parts`; nil if there are none.
+        let summary: SetSummary?
         /// How many `withLock` bodies run under this lease: the outermost one, plus reentrant ones.
         let runningBodies = Mutex(1)
 
@@ -58,6 +60,7 @@ extension Redlock {
             self.record = record
             self.acquirer = acquirer
             self.parts = parts
+            summary = parts.isEmpty ? nil : SetSummary(parts.map(\.record))
         }
 
         deinit {
@@ -88,39 +91,31 @@ extension Lease {
     /// Whether you currently hold the lock. If this is false, stop the work, because another client may hold the lock.
     ///
     /// The check is local, and sends no request. It uses a clock that keeps running while the machine is suspended.
-    public var isValid: Bool {
-        let now = record.coordinator.environment.now()
-        return record.isValid(at: now) && parts.allSatisfy { $0.record.isValid(at: now) }
-    }
+    public var isValid: Bool { summary?.isValid ?? record.isValid(at: record.coordinator.environment.now()) }
 
     /// How long the lease remains valid unless it is renewed, or zero if it has ended.
     public var remainingValidity: Duration {
-        let now = record.coordinator.environment.now()
         guard isValid else { return .zero }
-        return max(earliest(\.validUntil) - now, .zero).duration
+        return max(earliestValidUntil - record.coordinator.environment.now(), .zero).duration
     }
 
     /// The time at which the lease expires unless it is renewed.
     ///
     /// Read this property each time you need it, instead of storing the value. Renewals move it later. Also, while the
     /// system is slewing its clock, a timer set for this instant can fire late, by up to 1/12 of the remaining time.
-    public var validUntil: ContinuousClock.Instant { continuousClockInstant(of: \.validUntil) }
+    public var validUntil: ContinuousClock.Instant { continuousClockInstant(of: earliestValidUntil) }
 
     /// The time by which your work must have stopped: ``validUntil`` minus the safety margin. Renewals move this time
     /// later.
-    public var mustStopBy: ContinuousClock.Instant { continuousClockInstant(of: \.stopAt) }
+    public var mustStopBy: ContinuousClock.Instant { continuousClockInstant(of: summary?.stopAt ?? record.stopAt) }
 
-    /// Reads a deadline, such as the end of validity, from each lock of this lease, and returns the earliest.
-    private func earliest(_ deadline: (LeaseRecord) -> Instant) -> Instant {
-        parts.reduce(deadline(record)) { min($0, deadline($1.record)) }
-    }
+    private var earliestValidUntil: Instant { summary?.validUntil ?? record.validUntil }
 
-    /// Reads a deadline from each lock of this lease, and returns the earliest as an instant of `ContinuousClock`
-    /// instead of the client's own clock.
-    private func continuousClockInstant(of deadline: (LeaseRecord) -> Instant) -> ContinuousClock.Instant {
+    /// Converts a deadline from the client's own clock to `ContinuousClock`.
+    private func continuousClockInstant(of deadline: Instant) -> ContinuousClock.Instant {
         // Read first, so that a delay between the two clock readings makes the result early and never late.
         let reference = ContinuousClock.now
-        let timeLeft = earliest(deadline) - record.coordinator.environment.now()
+        let timeLeft = deadline - record.coordinator.environment.now()
         return reference.advanced(by: timeLeft.duration)
     }
 
@@ -141,7 +136,7 @@ extension Lease {
     ///
     /// - Returns: The reason for the loss, or nil if the lease was released or the waiting task was cancelled.
     public func waitForLoss() async -> LeaseLoss? {
-        parts.isEmpty ? await record.waitForLoss() : await waitForLossOfAnyPart()
+        await ending.waitForLoss()
     }
 }
 
@@ -241,13 +236,18 @@ extension Lease {
         endHoldSpan()
     }
 
+    /// Releases several leases at the same time.
+    static func release(_ leases: [Lease], isUnused: Bool) async {
+        await withTaskGroup { group in
+            for lease in leases { group.addTask { await lease.release(isUnused: isUnused) } }
+        }
+    }
+
     private func release(isUnused: Bool) async {
         if parts.isEmpty {
             await record.coordinator.submitAndAwaitAnswer { (call: SuspendedCall<Void>) in .release(record, isUnused: isUnused, call) }
         } else {
-            await withTaskGroup { group in
-                for part in parts { group.addTask { await part.release(isUnused: isUnused) } }
-            }
+            await Self.release(parts, isUnused: isUnused)
         }
         // The span ends last, because until here the coordinator may still report a loss that the span should record.
         endHoldSpan()

@@ -32,6 +32,7 @@ final class LeaseRecord: Sendable {
     private let stopAtBox = Atomic<Int64>(.min)
     private let fenceBox = Atomic<UInt64>(0)
     private let phaseBox = Atomic<Phase>(.pending)
+    private let endObserver = Mutex<(@Sendable (Phase) -> Void)?>(nil)
     private let isSharedBox: Atomic<Bool>
     private let hasBodyBox = Atomic(false)
     private let wasMissingAtReleaseBox = Atomic(false)
@@ -100,6 +101,14 @@ final class LeaseRecord: Sendable {
 
     func markAsHavingBody() { hasBodyBox.store(true, ordering: .releasing) }
 
+    /// Tells `observer` of each phase after `held` before any thread can read that phase, or now if one has begun.
+    func observeEnd(_ observer: @escaping @Sendable (Phase) -> Void) {
+        endObserver.withLock {
+            $0 = observer
+            if phase != .held { observer(phase) }
+        }
+    }
+
     // MARK: Written by the coordinator
 
     /// Copies the lease's validity and fencing token from its state machine to where other threads can read them.
@@ -121,6 +130,9 @@ final class LeaseRecord: Sendable {
     func markMissingAtRelease() { wasMissingAtReleaseBox.store(true, ordering: .releasing) }
 
     func end(_ phase: Phase) {
-        phaseBox.store(phase, ordering: .releasing)
+        endObserver.withLock { observer in
+            observer?(phase)
+            phaseBox.store(phase, ordering: .releasing)
+        }
     }
 }

@@ -23,7 +23,15 @@ struct LossObservers {
     fileprivate var lastID: UInt64 = 0
 }
 
-extension LeaseRecord {
+/// Something whose loss or release can be observed: one lock, or all locks of a set.
+protocol LossObservable: AnyObject, Sendable {
+    var lossObservers: Mutex<LossObservers> { get }
+    var coordinator: QuorumCoordinator { get }
+}
+
+extension LeaseRecord: LossObservable {}
+
+extension LossObservable {
     /// Why the holder was told to stop; nil if that has not happened.
     var loss: LeaseLoss? { lossObservers.withLock { $0.outcome ?? nil } }
 

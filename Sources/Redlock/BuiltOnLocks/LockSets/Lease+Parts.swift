@@ -32,25 +32,18 @@ extension Lease {
     var isReleased: Bool { record.phase == .released && parts.allSatisfy { $0.record.phase == .released } }
 
     /// The error that says why the holder was told to stop; nil if no lock of this lease was lost.
-    var lossError: RedlockError? { record.lossError ?? parts.lazy.compactMap(\.record.lossError).first }
+    var lossError: RedlockError? { record.lossError ?? partsFromFirstEnded.lazy.compactMap(\.record.lossError).first }
 
     /// A lock of this lease that the replies to its release have shown to be gone, although the lease seemed valid.
     var recordMissingAtRelease: LeaseRecord? {
-        record.wasMissingAtRelease ? record : parts.first { $0.record.wasMissingAtRelease }?.record
+        record.wasMissingAtRelease ? record : partsFromFirstEnded.first { $0.record.wasMissingAtRelease }?.record
     }
 
-    /// For a lease on several resources, waits until one of its locks is lost, and returns the reason. Returns nil
-    /// if all of them are released, or if the task is cancelled.
-    func waitForLossOfAnyPart() async -> LeaseLoss? {
-        await withTaskGroup { group in
-            for part in parts { group.addTask { await part.record.waitForLoss() } }
-            for await loss in group where loss != nil {
-                group.cancelAll()
-                return loss
-            }
-            return nil
-        }
-    }
+    /// The parts from the first one that was lost or released, or whose holder was told to stop. Normally there are none.
+    var partsFromFirstEnded: ArraySlice<Lease> { parts[(summary?.firstEndedPosition ?? 0)...] }
+
+    /// Reports the first loss of any lock of this lease, or the release of all of them.
+    var ending: any LossObservable { summary?.ending ?? record }
 
     /// Tells the coordinators that the call has all of its parts, which are provisional until then.
     func beginHold(limitedTo maximumHold: Duration?) async {

@@ -297,7 +297,7 @@ struct LockSetAcquisition {
         let unused = indices.compactMap { leases[$0].take() }
         guard !unused.isEmpty else { return }
         if awaitingConfirmation {
-            await Lease(unused).releaseUnused()
+            await Lease.release(unused, isUnused: true)
         } else {
             for lease in unused { lease.releaseUnusedInBackground() }
         }

@@ -48,7 +48,11 @@ struct BodyRunner {
 
     /// Throws if any lock of the lease is over or its holder was told to stop, because no body may begin then.
     private func refuseEnded(_ lease: Lease) throws(RedlockError) {
-        for part in lease.parts { try refuseEnded(part) }
+        for part in lease.partsFromFirstEnded { try refuseEnded(part) }
+        // A part can expire before its coordinator notices. The error should still name that part.
+        if !lease.parts.isEmpty, !lease.isValid {
+            for part in lease.parts { try refuseEnded(part) }
+        }
         switch lease.record.phase {
         case .held where lease.isValid: return
         case .released:
@@ -68,17 +72,11 @@ struct BodyRunner {
     ) async throws -> Result {
         let lease = scope.lease
         let bodyTask = BodyTask()
-        // A lease on several resources shares its record with its first part. Losing any part cancels the body.
-        let observerID = lease.record.add(.body(bodyTask))
-        let observersOfOtherParts = lease.parts.dropFirst().map { part in
-            (record: part.record, id: part.record.add(.body(bodyTask)))
-        }
+        let ending = lease.ending
+        let observerID = ending.add(.body(bodyTask))
         let result: Result
         do {
-            defer {
-                lease.record.forget(observerID)
-                for observer in observersOfOtherParts { observer.record.forget(observer.id) }
-            }
+            defer { ending.forget(observerID) }
             result = try await bodyTask.run(body, in: scope, on: runtime.taskExecutor)
         } catch {
             throw await closeScope(scope, after: error) ?? error
