@@ -70,10 +70,24 @@ import Testing
         }
     }
 
+    @Test func `a name in a listing is read back without a search`() {
+        for text in Self.texts + ["a\0b", "\0 '\\", "\u{1B}\u{301}7", "it's\t\\1"] {
+            let word = Escaping.argument(text)
+            guard !word.hasSameBytes(as: text) else { continue }
+            guard case .oneOf(let names) = ListedName(word), names.contains(Array(text.utf8)) else {
+                Issue.record("\(word) is read as \(ListedName(word))")
+                continue
+            }
+        }
+        #expect(ListedName("0x71c7") == .oneOf([[0x71, 0xC7]]))
+        for text in ["0x6162", "$orders", "'orders'", "$", "'", "$'"] { #expect(ListedName(text) == .oneOf([]), "\(text)") }
+    }
+
     @Test func `a name in a sentence, wherever the line breaks`() {
         for (index, text) in Self.texts.enumerated() where !text.isEmpty {
             let name = Escaping.name(text)
-            #expect(isHarmless(name) && (ListedName.pattern(for: name) ?? name.asPattern).hasSameBytes(as: text.asPattern), "\(name)")
+            let others = name.hasSameBytes(as: text) ? [] : [Array(text.utf8)]
+            #expect(isHarmless(name) && ListedName(inTable: name) == .oneOf(others), "\(name)")
             let filler = String(repeating: "x", count: 70 + index % 30)
             let lines = wrapped("\(filler) \(name) has failed, and needs somebody's attention", width: 100)
             #expect(lines.count == 2 && lines.contains { Array($0.utf8).contains(Array(name.utf8)) }, "\(lines)")

@@ -10,25 +10,20 @@ struct ListedLock {
     /// Whether an argument can hold the name. No argument has a NUL, and ours must be UTF-8.
     var fitsInArgument: Bool { !key.contains(0) && String(validating: key, as: UTF8.self) != nil }
 
-    /// The locks that are shown as `text`, although that is not their name. An ordinary name causes no scan.
+    /// The locks that are shown as `text`, although that is not their name. Only a shortened name causes a scan.
     static func all(shownAs text: String, on nodes: NodeConnections) async -> [ListedLock] {
-        if text.unicodeScalars.first == "'" || text.unicodeScalars.first == "$" {
-            // dash does not know `$'…'`, and removes only its quotes.
-            let words = [text, "$'\(String(text.unicodeScalars.dropFirst()))'"]
-            return await all(matching: "*", on: nodes).filter { words.contains(where: Escaping.argument($0.name).hasSameBytes) }
+        let prefix = Array(nodes.deployment.prefix.utf8)
+        var keys: [[UInt8]] = []
+        switch ListedName(text) {
+        case .oneOf(let names):
+            for key in names.map({ prefix + $0 }) where !KeyScan.isSkipped(key) {
+                if await nodes.hasAny(of: [key]) { keys.append(key) }
+            }
+        case .matching(let pattern):
+            var scan = LockScan(nodes, pattern: pattern)
+            await scan.findNames()
+            keys = Array(scan.names)
         }
-        if let digits = text.wholeMatch(of: /0x((?:[0-9a-f]{2})+)/)?.1 {
-            let anyBytes = String(repeating: "?", count: digits.count / 2)
-            return await all(matching: anyBytes, on: nodes).filter { $0.name == text }
-        }
-        guard let pattern = ListedName.pattern(for: text) else { return [] }
-        return await all(matching: pattern, on: nodes)
-    }
-
-    private static func all(matching pattern: String, on nodes: NodeConnections) async -> [ListedLock] {
-        var scan = LockScan(nodes, pattern: pattern)
-        await scan.findNames()
-        let prefixLength = nodes.deployment.prefix.utf8.count
-        return scan.names.map { ListedLock(key: $0, name: Escaping.text($0.dropFirst(prefixLength))) }
+        return keys.map { ListedLock(key: $0, name: Escaping.text($0.dropFirst(prefix.count))) }
     }
 }

@@ -129,11 +129,13 @@ extension LockSnapshot {
         static let fencePrefix = Array("\(LockKey.fencePrefix)".utf8)
     }
 
+    static func queueKey(of key: [UInt8]) -> [UInt8] { Word.queuePrefix + key }
+
     /// The commands that read one lock, beginning with its value and its ttl. ``init(_:_:now:spelling:)`` depends on their order.
     static func commands(about key: [UInt8], _ detail: Detail) -> [[[UInt8]]] {
         let value = detail == .everything ? [Word.get, key] : [Word.getRange, key, Word.firstByte, Word.lastByte]
         var commands = [value, [Word.pttl, key]]
-        if detail >= .clients { commands.append([Word.zcard, Word.queuePrefix + key]) }
+        if detail >= .clients { commands.append([Word.zcard, queueKey(of: key)]) }
         if detail >= .counter { commands.append([Word.get, Word.fencePrefix + key]) }
         if detail >= .everything { commands.append(["TYPE"].asBytes + [key]) }
         return commands

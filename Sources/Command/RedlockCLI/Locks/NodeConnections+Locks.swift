@@ -56,14 +56,22 @@ extension Connections where Client == NodeClient {
 
     /// Reads the semaphore of this name, whatever its limit is. Nil if it is not in use.
     func semaphore(_ name: String) async -> SemaphoreReading? {
-        let permits = SemaphoreNames.permitCounts.map { SemaphoreNames.permit($0 - 1, of: name) }
+        let permits = SemaphoreNames.permitCounts.map { deployment.prefix + SemaphoreNames.permit($0 - 1, of: name) }.asBytes
         // Most names are no semaphores, which one command shows.
-        let exists = ["EXISTS"].asBytes + permits.map { deployment.prefix + $0 }.asBytes
-        let counts = await query { node, _ throws(NodeFault) in try await node.replies(to: [exists])[0].number ?? 0 }
-        guard counts.contains(where: { (try? $0.vote.get()) ?? 0 > 0 }) else { return nil }
-        let turnstiles = SemaphoreNames.permitCounts.map { SemaphoreNames.turnstile(of: name, permits: $0) }
-        let semaphore = SemaphoreReading(name, await locks(permits + turnstiles, .counter))
+        guard await hasAny(of: permits) else { return nil }
+        let turnstiles = SemaphoreNames.permitCounts.map { deployment.prefix + SemaphoreNames.turnstile(of: name, permits: $0) }.asBytes
+        let extents = await query { node, _ throws(NodeFault) in
+            (permits: try await node.extentOfUse(of: permits), turnstiles: try await node.extentOfUse(of: turnstiles))
+        }.compactMap { try? $0.vote.get() }
+        let keys = permits.prefix(extents.map(\.permits).max() ?? 0) + turnstiles.prefix(extents.map(\.turnstiles).max() ?? 0)
+        let semaphore = SemaphoreReading(name, await locks(at: Array(keys), .counter).locks)
         return semaphore.isInUse ? semaphore : nil
+    }
+
+    /// Whether any node stores any of these keys.
+    func hasAny(of keys: [[UInt8]]) async -> Bool {
+        let counts = await query { node, _ throws(NodeFault) in try await node.replies(to: [["EXISTS"].asBytes + keys])[0].number ?? 0 }
+        return counts.contains { (try? $0.vote.get()) ?? 0 > 0 }
     }
 
     /// Looks for the markers of forced releases, and returns the longest ttl of each that a node has. The ACL may hide a marker.
@@ -80,5 +88,28 @@ extension Connections where Client == NodeClient {
             }
         }
         return found
+    }
+}
+
+extension ConnectedNode {
+    /// How many of these locks must be read, from the first, to find all that have a value or a queue on this node.
+    ///
+    /// The unused locks in between are read too, because the clients of a busy semaphore change slots faster than a search could
+    /// follow them. The search uses EXISTS, because MGET sees no queues, would fetch other programs' values, and needs another permission.
+    fileprivate func extentOfUse(of keys: [[UInt8]]) async throws(NodeFault) -> Int {
+        let queues = keys.map(LockSnapshot.queueKey)
+        var extent = 0
+        while extent < keys.count {
+            // Two commands, because the ACL may hide the queues from a user who can read the locks.
+            let counts = try await replies(to: [keys, queues].map { ["EXISTS"].asBytes + $0[extent...] })
+            guard counts.contains(where: Self.mayShowKeys) else { return extent }
+            extent = max(2 * extent, 4)
+        }
+        return keys.count
+    }
+
+    /// Whether a reply to EXISTS leaves it possible that there are keys which this user can read.
+    private static func mayShowKeys(_ reply: RESPValue) -> Bool {
+        if case .error(let text) = reply { !NodeFault.indicatesDenial(text) } else { reply.number != 0 }
     }
 }

@@ -33,7 +33,7 @@ struct KeyScan: Sendable {
     }
 
     /// A `RedisFencingGuard` may keep its fences on the same server. They never expire, and nobody must be told to delete them.
-    private static func isSkipped(_ key: [UInt8]) -> Bool {
+    static func isSkipped(_ key: [UInt8]) -> Bool {
         LockKey.isReserved(key) || RedisFencingGuard.fencePrefixes.contains { key.starts(with: $0.utf8) }
     }
 }
