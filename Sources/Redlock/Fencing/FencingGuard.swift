@@ -46,11 +46,41 @@ public final class FencingGuard: Sendable {
     private struct Fence {
         /// The largest fencing token accepted so far.
         var largest: UInt64 = 0
-        /// Whether an async write is running. The mutex cannot be held across its suspensions, so this flag excludes
-        /// others.
-        var hasAsyncWrite = false
-        /// The async writes that wait for the running one to end.
-        var waiters: [AsyncStream<Void>.Continuation] = []
+        /// Async writes run in the order of their tickets. Waking only the next one keeps the cost of a write independent of
+        /// how many wait.
+        private var nextTicket = 0
+        /// The ticket of the async write that is running; `nextTicket` if there is none.
+        private var turn = 0
+        /// The async writes that wait for their turn, by ticket.
+        private var waiters: [Int: AsyncStream<Void>.Continuation] = [:]
+
+        /// Whether an async write is running. The mutex cannot be held across its suspensions, so this excludes others.
+        var hasAsyncWrite: Bool { turn < nextTicket }
+
+        /// Adds an async write.
+        ///
+        /// - Returns: its ticket and, if it must wait, a stream that finishes when its turn begins.
+        mutating func join() -> (ticket: Int, wait: AsyncStream<Void>?) {
+            defer { nextTicket += 1 }
+            guard hasAsyncWrite else { return (nextTicket, nil) }
+            let (wait, waiter) = AsyncStream.makeStream(of: Void.self)
+            waiters[nextTicket] = waiter
+            return (nextTicket, wait)
+        }
+
+        /// Removes an async write that has ended, or has stopped waiting.
+        ///
+        /// - Returns: the waiter whose turn begins, if any.
+        mutating func leave(_ ticket: Int) -> AsyncStream<Void>.Continuation? {
+            guard ticket == turn else {
+                waiters[ticket] = nil
+                return nil
+            }
+            repeat { turn += 1 } while hasAsyncWrite && waiters[turn] == nil
+            // An entry can stay for ever, so it must not keep the storage of a long queue.
+            if !hasAsyncWrite { waiters = [:] }
+            return waiters.removeValue(forKey: turn)
+        }
 
         /// Records `token` as the largest so far, or throws if it is 0 or smaller than the largest.
         mutating func accept(_ resource: String, _ token: UInt64) throws(StaleFencingToken) {
@@ -108,40 +138,19 @@ public final class FencingGuard: Sendable {
     public func write<Result>(
         _ resource: String, fencingToken token: UInt64, _ effect: () async throws -> Result
     ) async throws -> Result {
-        while let otherWriteEnds = try beginAsyncWrite(resource, token) {
-            for await _ in otherWriteEnds {}
-            try Task.checkCancellation()
-        }
-        defer { endAsyncWrite(resource) }
-        return try await effect()
-    }
-
-    /// Checks the token, and marks an async write as running.
-    ///
-    /// - Returns: nil if the write may begin. If another write is running, a stream that finishes when that write ends.
-    private func beginAsyncWrite(_ resource: String, _ token: UInt64) throws -> AsyncStream<Void>? {
         let key = LockKey(resource)
-        return try fences.withLock { fences in
+        let (ticket, wait) = try fences.withLock { fences in
             try fences[key, default: Fence()].accept(resource, token)
-            guard fences[key]?.hasAsyncWrite == true else {
-                fences[key]?.hasAsyncWrite = true
-                return nil
-            }
-            let (otherWriteEnds, waiter) = AsyncStream.makeStream(of: Void.self)
-            fences[key]?.waiters.append(waiter)
-            return otherWriteEnds
+            return fences[key, default: Fence()].join()
         }
-    }
-
-    /// Marks the async write as ended, and wakes all waiting writes, which then compete to begin.
-    private func endAsyncWrite(_ resource: String) {
-        let key = LockKey(resource)
-        let waiters = fences.withLock { fences in
-            fences[key]?.hasAsyncWrite = false
-            defer { fences[key]?.waiters = [] }
-            return fences[key]?.waiters ?? []
+        defer { fences.withLock { $0[key]?.leave(ticket) }?.finish() }
+        if let wait {
+            // Cancellation also ends this loop, before the write's turn.
+            for await _ in wait {}
+            try Task.checkCancellation()
+            try fences.withLock { try $0[key, default: Fence()].accept(resource, token) }
         }
-        for waiter in waiters { waiter.finish() }
+        return try await effect()
     }
 
     /// Discards the highest token for a resource that you no longer write to, which frees the memory that the guard

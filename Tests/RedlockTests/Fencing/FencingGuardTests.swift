@@ -1,3 +1,4 @@
+import Dispatch
 import Redlock
 import TestSupport
 import Testing
@@ -51,6 +52,40 @@ import Testing
         try await second.value
         #expect(log.withLock { $0 } == ["first", "second"])
         try guardian.write("r", fencingToken: 8) {}
+    }
+
+    /// Runs tasks on one queue, and counts how often any of them starts or resumes.
+    private final class CountingExecutor: TaskExecutor {
+        let queue = DispatchQueue(label: "writes")
+        let jobs = Shared(0)
+
+        func enqueue(_ job: consuming ExecutorJob) {
+            jobs.withLock { $0 += 1 }
+            let job = UnownedJob(job)
+            queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+        }
+    }
+
+    @Test func `the end of a write wakes one waiter, and skips those that are cancelled or stale`() async throws {
+        let guardian = FencingGuard()
+        let executor = CountingExecutor()
+        let log = Shared<[Int]>([])
+        // All writes arrive before the first one resumes.
+        executor.queue.suspend()
+        let writes = (0..<200).map { number in
+            Task(executorPreference: executor) {
+                try await guardian.write("r", fencingToken: number < 10 ? 5 : 6) {
+                    for _ in 0..<3 { await Task.yield() }
+                    log.withLock { $0.append(number) }
+                }
+            }
+        }
+        for write in writes[20..<30] { write.cancel() }
+        executor.queue.resume()
+        for write in writes { _ = await write.result }
+        #expect(log.withLock { $0.sorted() } == [0] + Array(10..<20) + Array(30..<200))
+        #expect(executor.jobs.withLock { $0 } < 10 * writes.count)
+        try guardian.write("r", fencingToken: 6) {}
     }
 
     @Test func `resources do not get in each other's way`() throws {
