@@ -26,12 +26,12 @@ extension SimulatedNode {
     mutating func sweep(_ sweep: CounterSweep, at now: Instant) -> NodeReply {
         let nowMicroseconds = now.nanoseconds / 1_000
         var floor = floor(sweep.floor, hint: sweep.hint, fenceTTL: sweep.fenceTTL, at: now)
-        let highest = max(nowMicroseconds, Int64(floor)) + sweep.lead
+        let highest = min(max(nowMicroseconds, Int64(floor)) + sweep.lead, sweep.hint + sweep.fenceTTL * 1_000)
         var count: Int64 = 0
         for key in sweep.locks {
             let counter = Int64(clamping: counter(key, at: now))
             guard counter > 0, counter <= highest else { continue }
-            let untilPassed = (counter + FencingParameters.greatestHintClamp.count / 1_000 - nowMicroseconds + 999) / 1_000
+            let untilPassed = (counter + FencingParameters.sweepMargin.count / 1_000 - nowMicroseconds + 999) / 1_000
             let keep = max(untilPassed, millisecondsOfNeed(forCounterOf: key, at: now))
             guard keep < sweep.fenceTTL else { continue }
             floor = max(floor, UInt64(counter))

@@ -55,7 +55,7 @@ extension EndToEnd {
                 #expect(try await memoryFinding(redlock).level == "ok")
                 #expect(try await redlock("run", "fenced", "--", "true").status == 0)
                 #expect(try await redlock("run", "unfenced", "--no-fencing", "--", "true").status == 0)
-                #expect(try await server.cli("EXISTS", "redlock.fence:fenced") == "1")
+                try await eventually("the sweep") { try await server.cli("EXISTS", "redlock.fence:redlock.floor") == "1" }
                 #expect(try await server.cli("EXISTS", "redlock.fence:unfenced") == "0")
                 #expect(try await server.cli("GET", "stock") == "10")
             }

@@ -87,7 +87,7 @@ import Testing
         try await onServerAndModel { node async throws in
             try await node.store(.fence(Self.k), after: 59)
             #expect(try await node.sweep(Self.k) == 1)
-            #expect(try await (1...60_001).contains(node(.pttl(.fence(Self.k))) ?? 0))
+            #expect(try await (1...61_001).contains(node(.pttl(.fence(Self.k))) ?? 0))
             #expect(try await node(.get(Self.floor)) == node.token(after: 59))
         }
     }
@@ -98,6 +98,14 @@ import Testing
             #expect(try await node.sweep(Self.k) == 0)
             #expect(try await node.acquire(Self.other) < node.token(after: 200))
             #expect(try await node.acquire(Self.k) == node.token(after: 400) + 1)
+        }
+    }
+
+    @Test func `a node whose clock is far ahead of the client's keeps its counters`() async throws {
+        try await onServerAndModel { node async throws in
+            try await node.store(.fence(Self.k), after: -5)
+            let sweep = CounterSweep([Self.k], hint: node.token(after: -3_600), lead: 60_000_000, fenceTTL: Self.lifetime)
+            #expect(try await node(.sweep(sweep)) == 0)
         }
     }
 

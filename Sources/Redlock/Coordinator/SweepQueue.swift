@@ -6,7 +6,7 @@ import RedlockCore
 /// A sweep that is lost or never sent is harmless, because counters also expire. So nothing is retried.
 struct SweepQueue {
     /// By then, the clock of a healthy node has passed the lock's token, so the node can delete the counter immediately.
-    private static let delay = FencingParameters.greatestHintClamp * 2
+    private static let delay = FencingParameters.greatestHintClamp + FencingParameters.sweepMargin
     /// How much longer a lock waits for others to fill its batch.
     private static let patience = Nanoseconds.seconds(1)
     /// A batch blocks the server for a fraction of a millisecond.

@@ -17,7 +17,7 @@ package import RedlockCore
 /// ## An example
 ///
 /// 1. A client releases `orders/1` and `orders/2`, whose counters are 100 and 105.
-/// 2. Two seconds later, its sweep raises the floor to 105, and deletes both counters.
+/// 2. Three seconds later, its sweep raises the floor to 105, and deletes both counters.
 /// 3. A replica whose clock shows 60 is promoted. It proposes 106 for `orders/1`.
 extension LockScripts {
     /// The script that raises the floor to the counters of some locks, and then lets those counters go (C30). It returns their number.
@@ -26,6 +26,7 @@ extension LockScripts {
     ///
     /// - The lock is held. `leader(of:)` and a forced release read the holder's token from the counter.
     /// - The counter is further ahead than the nodes' clocks may differ. It would push the tokens of all other locks ahead too.
+    /// - The counter is so far ahead of the client's clock that `readFloor` would ignore it once the node's clock is corrected.
     ///
     /// The locks are not among `KEYS`, or a single one that the user's ACL denies would fail the whole sweep.
     package static let sweep = LockScript(
@@ -36,17 +37,18 @@ extension LockScripts {
             local leadUs = tonumber(ARGV[2])
             local counterTtlMs = tonumber(ARGV[3])
             local FIRST_LOCK = 4
-            local GREATEST_CLAMP_US = 1000000
+            -- FencingParameters.sweepMargin
+            local MARGIN_US = 2000000
 
             \(readFloor)
             local time = redis.call('TIME')
             local nowUs = time[1] * 1000000 + time[2]
             local floor = readFloor(floorKey, nowUs, hintUs, counterTtlMs)
-            local highestUs = math.max(nowUs, floor) + leadUs
+            local highestUs = math.min(math.max(nowUs, floor) + leadUs, hintUs + counterTtlMs * 1000)
 
             -- How long a counter must stay: until the clock has passed it, and while its lock is held or in its cooldown.
             local function neededMs(lockKey, counter)
-              local untilPassedMs = math.ceil((counter + GREATEST_CLAMP_US - nowUs) / 1000)
+              local untilPassedMs = math.ceil((counter + MARGIN_US - nowUs) / 1000)
               local holder = redis.pcall('GET', lockKey)
               if not holder then return untilPassedMs end
               local isCooldown = type(holder) == 'string' and string.find(holder, '^redlock%.cooldown ')
@@ -60,7 +62,7 @@ extension LockScripts {
               local counterKey = 'redlock.fence:' .. lockKey
               local counter = tonumber(redis.pcall('GET', counterKey))
               if counter and counter <= highestUs then
-                local isUsualCase = areAllFree and counter + GREATEST_CLAMP_US <= nowUs
+                local isUsualCase = areAllFree and counter + MARGIN_US <= nowUs
                 local keepMs = isUsualCase and 0 or neededMs(lockKey, counter)
                 if keepMs < counterTtlMs then
                   if counter > floor then floor = counter end
@@ -80,7 +82,7 @@ extension LockScripts {
             for counterKey, keepMs in pairs(keptMs) do redis.call('PEXPIRE', counterKey, string.format('%.0f', keepMs)) end
             return count
             """,
-        digest: "c68aafc8c2b9dce35fd3a6896253f3fc2ddbd7ff")
+        digest: "d2d408448132a01af0a5741c4fa2e8518f25f54a")
 
     /// The command that runs `sweep` on one node.
     ///
@@ -93,8 +95,8 @@ extension LockScripts {
 
     /// A Lua fragment that defines `readFloor`, which returns the floor, or 0 if there is none or the user may not read it.
     ///
-    /// A floor that is far ahead of both the node's and the client's clock counts as 0 too. It is left from a time when the node's
-    /// clock was wrong, and would keep the tokens of every lock in the future.
+    /// A floor that is far ahead of both the node's and the client's clock counts as 0 too. It is left from a time when both
+    /// were wrong, and would keep the tokens of every lock in the future.
     static let readFloor = """
         local function readFloor(floorKey, nowUs, hintUs, counterTtlMs)
           local floor = floorKey and tonumber(redis.pcall('GET', floorKey)) or 0

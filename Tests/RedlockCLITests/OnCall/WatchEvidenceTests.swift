@@ -78,6 +78,20 @@ struct WatchEvidenceTests {
         #expect(events.last?.fencingToken == 9 && model.locks.values.map(\.grants) == [1])
     }
 
+    @Test func `a short lease that is released by force is no reservation, even if the next holder has its name`() {
+        var model = WatchModel(nodes: ["a"])
+        let brief = lockValue("app", number: 1)
+        let events = model.watch(for: .seconds(3)) { time in
+            var node = LockSnapshot.holding(lockValue("app", number: 2))
+            if time < .seconds(1.5) { node = .holding(brief, left: .seconds(2)) }
+            if time < .seconds(0.5) { node = .holding(Self.old, waiters: [.init("app")]) }
+            var batch = ReadingBatch(at: time, [LockReading("x", [node])])
+            if time > .seconds(1.5) { batch.markers[ForcedRelease(key: Array("x".utf8), value: Array(brief.utf8))] = .seconds(99) }
+            return batch
+        }
+        #expect(events.stories == ["held old", "released old", "granted app", "lost app", "granted app"])
+    }
+
     @Test func `a waiter whose ttl is as short as a reservation's is shown once it has extended its key`() {
         let found = stories(for: 5) { time in
             [time < 2.5 ? .holding(Self.old, waiters: [.init("brief")]) : .holding(lockValue("brief"), left: .seconds(1.5))]

@@ -142,7 +142,7 @@ extension EndToEnd {
                     let result = try await program("run", "x", "--config", file.path, "--max-ttl", "20s", "--", "true")
                     #expect(result.status == 0, "\(result)")
                     // The file's key prefix was used.
-                    #expect(try await fleet[0].cli("EXISTS", "redlock.fence:old:x") == "1")
+                    try await eventually("the floor") { try await fleet[0].cli("EXISTS", "redlock.fence:old:redlock.floor") == "1" }
                 }
             }
         }

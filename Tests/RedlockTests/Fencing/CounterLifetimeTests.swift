@@ -48,7 +48,7 @@ import Testing
             let before = try await token(of: "z")
             let control = try await token(of: "control")
             // The floor's lifetime begins with the sweep.
-            await fleet.advance(by: lifetime + .seconds(5))
+            await fleet.advance(by: lifetime + .seconds(6))
             await fleet.stepClocks(by: .zero - behind)
             #expect(try await token(of: "z") > before)
             await fleet.stepClocks(by: .zero - lifetime)

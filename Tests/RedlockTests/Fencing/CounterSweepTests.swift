@@ -38,7 +38,7 @@ import Testing
                 let held = try await redlock.acquire("held")
                 var last: UInt64 = 0
                 for number in 0..<150 { last = try await kind.token(of: "order/\(number)", redlock) }
-                await fleet.advance(by: .seconds(4))
+                await fleet.advance(by: .seconds(5))
                 #expect(await Self.counters(fleet) == ["shop:held", "shop:redlock.floor"])
                 await held.release()
                 await fleet.stepClocks(by: .seconds(-300))
@@ -47,25 +47,38 @@ import Testing
         }
     }
 
+    @Test func `tokens rise after the nodes' clocks were an hour ahead, and other locks aren't moved ahead`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<2) { fleet in
+            await fleet.stepClocks(by: .seconds(3_600))
+            try await withClient(of: fleet) { redlock in
+                let ahead = try await redlock.withLock("used", waiting: .seconds(300)) { $0.fencingToken }
+                await fleet.advance(by: .seconds(5))
+                await fleet.stepClocks(by: .seconds(-3_600))
+                #expect(try await Kind.lock.token(of: "used", redlock) > ahead)
+                #expect(try await Kind.lock.token(of: "new", redlock) < ahead)
+            }
+        }
+    }
+
     @Test func `a client that shuts down leaves no counter for long`() async throws {
         try await inEachOrder(seeds: 0..<2) { fleet in
             _ = try await withClient(of: fleet) { try await Kind.lock.token(of: "order", $0) }
-            await fleet.advance(by: .seconds(3))
+            await fleet.advance(by: .seconds(4))
             #expect(await Self.counters(fleet) == ["redlock.floor"])
         }
     }
 
-    @Test func `a lock is swept once, two seconds after its release in a full batch, and otherwise three`() {
+    @Test func `a lock is swept once, three seconds after its release in a full batch, and otherwise four`() {
         func time(_ milliseconds: Int64) -> Instant { Instant(nanoseconds: milliseconds * 1_000_000) }
         var queue = SweepQueue()
         for number in 0..<130 {
             for _ in 0..<2 { queue.add(LockKey("\(number)"), releasedAt: time(Int64(number))) }
         }
-        #expect(queue.dueAt == time(2_127) && queue.takeBatch(at: time(2_126)) == nil)
-        #expect(queue.takeBatch(at: time(2_127))?.count == 128)
-        queue.add(LockKey("0"), releasedAt: time(2_200))
-        #expect(queue.takeBatch(at: time(3_127)) == nil)
-        #expect(queue.takeBatch(at: time(3_128))?.map(\.name) == ["128", "129"])
+        #expect(queue.dueAt == time(3_127) && queue.takeBatch(at: time(3_126)) == nil)
+        #expect(queue.takeBatch(at: time(3_127))?.count == 128)
+        queue.add(LockKey("0"), releasedAt: time(3_200))
+        #expect(queue.takeBatch(at: time(4_127)) == nil)
+        #expect(queue.takeBatch(at: time(4_128))?.map(\.name) == ["128", "129"])
         #expect(queue.takeBatch(at: .distantFuture)?.map(\.name) == ["0"])
         #expect(queue.dueAt == .distantFuture && queue.takeBatch(at: .distantFuture) == nil)
     }

@@ -7,6 +7,7 @@ import Testing
     /// Small enough for a debug build.
     private static let quick: [Mutant] = [
         .noDrift, .extendShortens, .staleNowWhileExtending, .counterLogical, .singlePhaseFencing, .markOutlivesRestart, .lostKeyIgnored,
+        .floorNotRead, .floorNotRaised,
     ]
 
     private func explore(_ scope: ExplorerScope) async -> Explorer.Outcome {

@@ -73,7 +73,9 @@ struct BenchCommand: AsyncParsableCommand {
         measuring.cancel()
         let measured = await measuring.value
         await redlock.shutdown()
-        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) }, deployment)
+        // On a node that fails over, the floor is also that of the user's locks.
+        let ownFloor: [LockKey] = deployment.failsOver ? [] : [.floor(of: configuration.keyPrefix)]
+        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) } + ownFloor, deployment)
         if let interruption { endBySignal(interruption) }
         try report(measured, absent: absent)
     }

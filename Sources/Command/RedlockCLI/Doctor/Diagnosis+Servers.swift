@@ -142,10 +142,10 @@ extension Diagnosis {
         let lifetime = TimeText.span(deployment.fences.timeToLive)
         return Finding(
             .memory, level, "\(detail), mostly by fencing counters, going by a sample of its keys",
-            "\(raiseLimit); upgrade clients of 0.2.10 or earlier, let clients write \(LockKey.floor(of: deployment.prefix).fenceName), "
-                + "and check the server's clock; the counters expire within \(lifetime)",
-            why: "Clients delete a counter within seconds of the release, unless they are old, may not write that key, "
-                + "or the server's clock is behind. A full server grants no locks.")
+            "\(raiseLimit); or remove the cause, and wait up to \(lifetime) for the counters to expire; "
+                + "or turn fencing off for locks whose tokens no storage checks",
+            why: "A counter is normally deleted seconds after the release. It stays during a cooldown, or if its client runs 0.2.10 "
+                + "or earlier, may not write \(LockKey.floor(of: deployment.prefix).fenceName), or has a clock far from the server's.")
     }
 
     var rights: [Finding] {

@@ -90,7 +90,7 @@ struct WatchedLock: Sendable {
         for var tenure in tenures {
             if let holder = holders[tenure.value] {
                 tenure.see(holder, of: reading, at: batch.moment)
-            } else if newcomers.contains(where: tenure.isClaimed) {
+            } else if !isForced(tenure, in: batch), newcomers.contains(where: tenure.isClaimed) {
                 continue
             } else if let ending = tenure.miss(
                 in: reading, at: batch.moment, isForced: isForced(tenure, in: batch), isSplitSettled: isSplit)

@@ -68,7 +68,7 @@ extension ExplorerTables {
         case .losesKey: copy.keys[.lock(Explorer.key)] = nil
         case .isSwept:
             // The later clock also takes a held lock for expired, so this sweeps more than a real node would.
-            let sweep = CounterSweep([Explorer.key], hint: 0, lead: 0, fenceTTL: Explorer.fenceTTL)
+            let sweep = CounterSweep([Explorer.key], hint: now.nanoseconds / 1_000, lead: 0, fenceTTL: Explorer.fenceTTL)
             _ = Mutant.execute(.sweep(sweep), under: scope.mutant, on: &copy, at: Explorer.instant(wall + 100))
         case .restarts:
             let inboxes = copy.inboxes
