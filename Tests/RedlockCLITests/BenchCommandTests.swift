@@ -36,6 +36,17 @@ extension EndToEnd {
             }
         }
 
+        @Test func `runs on a server whose pause after a flush is over, and leaves no marker`() async throws {
+            try await withRedisFleet(1) { fleet in
+                let program = Program(nodes: fleet.urls, variables: ["REDLOCK_MAX_TTL": "4s"])
+                try await fleet[0].perform("FLUSHALL")
+                #expect(try await program("run", "first", "--wait", "60s", "--", "true").status == 0)
+                let result = try await program("bench", "--duration", "200ms", "--workers", "1")
+                #expect(result.status == 0, "\(result)")
+                #expect(try await keys(fleet).isEmpty)
+            }
+        }
+
         @Test("fails without a quorum, and reports the reason")
         func unreachable() async throws {
             let program = Program(nodes: [LoopbackServer.refusing])

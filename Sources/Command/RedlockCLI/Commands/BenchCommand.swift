@@ -58,6 +58,10 @@ struct BenchCommand: AsyncParsableCommand {
         let resources = (1...workers).map { "\(namePrefix)worker-\($0)" }
         configuration.connection.clientName = "redlock-bench"
         configuration.fencing = configuration.fencing && !noFencing
+        // On a node that fails over, the floor and the marker are those of the user's locks.
+        let marker = LockKey("\(configuration.keyPrefix)\(LockKey.intactMarkerName)")
+        let keysOfPrefix = deployment.failsOver ? [] : [.floor(of: configuration.keyPrefix), marker]
+        if !deployment.failsOver { await copyIntactMarker(to: marker, deployment) }
         let redlock = try Redlock.withoutLogging(configuration)
 
         // Yields a signal's number if the benchmark is interrupted, and nil when it completes.
@@ -73,9 +77,7 @@ struct BenchCommand: AsyncParsableCommand {
         measuring.cancel()
         let measured = await measuring.value
         await redlock.shutdown()
-        // On a node that fails over, the floor is also that of the user's locks.
-        let ownFloor: [LockKey] = deployment.failsOver ? [] : [.floor(of: configuration.keyPrefix)]
-        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) } + ownFloor, deployment)
+        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) } + keysOfPrefix, deployment)
         if let interruption { endBySignal(interruption) }
         try report(measured, absent: absent)
     }
@@ -110,6 +112,16 @@ struct BenchCommand: AsyncParsableCommand {
         }
         if failure != nil { throw ExitCode(ExitStatus.unavailable) }
         if json { absent.forEach(StandardError.log) }
+    }
+
+    /// Gives the benchmark's prefix what the user's clients know about lost keys. Otherwise, each benchmark would begin with a pause on
+    /// a server that was flushed or has evicted keys long ago.
+    private func copyIntactMarker(to copy: LockKey, _ deployment: Deployment) async {
+        _ = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
+            let read = ["GET", "\(deployment.prefix)\(LockKey.intactMarkerName)"].asBytes
+            guard case .bulk(let marker) = try await node.replies(to: [read])[0] else { return }
+            _ = try await node.replies(to: [["SET", copy.name].asBytes + [marker]])
+        }
     }
 
     /// Deletes the benchmark's fencing counters, and any of its locks whose release did not reach a node.

@@ -17,7 +17,7 @@ struct ListedLock {
         switch ListedName(text) {
         case .oneOf(let names):
             for key in names.map({ prefix + $0 }) where !KeyScan.isSkipped(key) {
-                if await nodes.hasAny(of: [key]) { keys.append(key) }
+                if await nodes.locks(at: [key], .clients).locks.contains(where: \.hasValue) { keys.append(key) }
             }
         case .matching(let pattern):
             var scan = LockScan(nodes, pattern: pattern)

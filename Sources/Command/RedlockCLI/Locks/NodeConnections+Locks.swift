@@ -69,7 +69,7 @@ extension Connections where Client == NodeClient {
     }
 
     /// Whether any node stores any of these keys.
-    func hasAny(of keys: [[UInt8]]) async -> Bool {
+    private func hasAny(of keys: [[UInt8]]) async -> Bool {
         let counts = await query { node, _ throws(NodeFault) in try await node.replies(to: [["EXISTS"].asBytes + keys])[0].number ?? 0 }
         return counts.contains { (try? $0.vote.get()) ?? 0 > 0 }
     }
