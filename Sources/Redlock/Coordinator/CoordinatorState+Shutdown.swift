@@ -50,8 +50,9 @@ extension CoordinatorState {
     /// Closes the mailbox and the connections. Locks that are still held are not deleted, because their holders may be at work.
     private mutating func close(at now: Instant) {
         shutdown.stage = .closed
-        for request in requests.takeRest() + mailbox.close() { request.refuse(at: now) }
+        // Once the mailbox is closed, `shutdown` returns, and the process may exit.
         sweepCounters(dueBy: .distantFuture)
+        for request in requests.takeRest() + mailbox.close() { request.refuse(at: now) }
         nodeGroup.close()
         // Pending releases cannot be sent any more, so their keys expire.
         for record in leases.all {
