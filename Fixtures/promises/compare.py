@@ -65,7 +65,7 @@ SITUATIONS = [
     Situation("no TIME", user="without-time"),
     Situation("no SCAN", user="without-scan"),
     Situation("wrong URL", database=99),
-    # `watch` scans 20,000 keys per sample, and more only if the machine is fast. With too few samples, it would miss locks.
+    # `watch` scans 20,000 keys per sample, or more on a fast machine. With too few samples, it would miss locks.
     Situation("200,000 keys", unrelated_keys=200_000, samples=14),
     Situation("one node down", nodes_up=2),
     Situation("no quorum", nodes_up=1),
