@@ -28,7 +28,8 @@ ASSUMPTIONS = [
         'A sweep never lowers the floor, and deletes only counters that the floor covers. '
         'In failover/, the counter stands for the larger of the two.',
         ['the floor is raised', 'a counter is swept', 'counter_changes'],
-        [Tested('SweepScriptTests', 'and never lowers it'), Tested('SweepScriptTests', 'every grant exceeds the floor')]),
+        [Tested('SweepScriptTests', 'and never lowers it'),
+         Tested('SweepScriptTests', 'every grant exceeds the floor')]),
     Assumption(
         'A fencing counter or a floor expires only when all clocks have passed it.',
         ['a counter expires', 'the floor expires', 'counter_changes'],
