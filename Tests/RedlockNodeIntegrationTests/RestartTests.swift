@@ -1,3 +1,4 @@
+import NIOCore
 import RedisServers
 import RedlockCore
 import RedlockNode
@@ -94,7 +95,9 @@ struct RestartTests {
             #expect(try await node.ask(requests[3].inFull) == .granted())
             #expect(try await node.ask(TestNode.Request.enqueue("line", token).inFull) == .granted())
             let sweep = LockScripts.sweep([LockKey("other")], keyPrefix: "", fences: FencingParameters(quarantine: .seconds(60)), hint: 0)
-            #expect(try await node.client.link.commands([sweep], timeout: .seconds(10)) == [.integer(0)])
+            let link = node.client.link
+            try await link.eventLoop.submit { link.sendRoutineScript(sweep) }.get()
+            try await eventually("the sweep in full") { try await server.cli("SCRIPT", "EXISTS", LockScripts.sweep.digest) == "1" }
             for script in LockScripts.all where !script.name.hasSuffix("Shared") {
                 #expect(try await server.cli("SCRIPT", "EXISTS", script.digest) == "1", "\(script.name)")
             }

@@ -52,6 +52,17 @@ extension NodeLink {
         return true
     }
 
+    /// Sends a script that nobody waits for, if the link is up. Unlike an awaited command, it doesn't hasten the replacement of a
+    /// silent connection, so a crowd of waiting clients doesn't reconnect to a server that is only slow.
+    package func sendRoutineScript(_ command: [[UInt8]]) {
+        eventLoop.assertInEventLoop()
+        guard let connection, isUp else { return }
+        let resendIfMissing: (RESPValue) -> Void = { [weak self] reply in
+            for withSource in ScriptFallback([command], replies: [reply]).remaining { self?.sendRoutineScript(withSource) }
+        }
+        connection.writeCommands([command], as: .query(resendIfMissing))
+    }
+
     /// Sends any command and waits for its reply, for tools that inspect a node. May be called from any thread.
     ///
     /// An error reply is returned as a value. The call ignores cancellation, and is bounded by `timeout` instead.

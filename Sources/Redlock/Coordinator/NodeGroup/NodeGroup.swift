@@ -124,7 +124,7 @@ struct NodeGroup {
     func sweepCounters(of locks: [LockKey]) {
         let command = LockScripts.sweep(
             locks, keyPrefix: configuration.settings.keyPrefix, fences: configuration.fences, hint: coordinator.environment.wallClock())
-        for node in nodes where node.acceptsLeaseRequests { node.link.send([command], timeout: configuration.attemptTimeout) { _ in } }
+        for node in nodes where node.acceptsLeaseRequests { node.link.sendRoutineScript(command) }
     }
 
     // MARK: Health
