@@ -133,7 +133,7 @@ struct StatusReport: Report {
     struct Health: Sendable {
         /// The shortest of several measured round-trip times to the node, in microseconds.
         var roundTripUs: Int64
-        /// It has no fault if the node passed or was not tested.
+        /// The outcome of the test lock, which has no fault if the node passed or was not tested.
         var testLock = ProbeLock.Outcome()
         var clients: ClientList?
         var warnings: [NodeWarning] = []
