@@ -208,9 +208,11 @@ package struct NodeServer {
         let token = token(argv.bytes(0))
         switch script {
         case LockScripts.acquire:
+            let clamp = argv.count > 4 ? argv.number(4) : FencingParameters.greatestHintClamp.count / 1_000
+            let fenceTTL = argv.count > 5 ? argv.number(5) : FencingParameters.shortestTimeToLive.wholeMilliseconds
             return .acquire(
-                key, token: token, ttl: argv.number(1), hint: argv.number(2), clamp: argv.number(3),
-                fenceTTL: argv.number(4), floor: Self.lock(ofCounter: argv.text(5)))
+                key, token: token, ttl: argv.number(1), hint: argv.number(2), clamp: clamp, fenceTTL: fenceTTL,
+                floor: Self.lock(ofCounter: argv.text(3)))
         case LockScripts.raise:
             return .raise(key, token: token, fence: UInt64(clamping: argv.number(1)), fenceTTL: argv.number(2))
         case LockScripts.extend:

@@ -70,7 +70,7 @@ struct AcquireTests {
             let answer = try #require(
                 Int64(
                     try await server.cli(
-                        "EVALSHA", LockScripts.acquire.digest, "2", "k", "redlock.fence:k", "other", "1000", "0", "1000000", "1000")))
+                        "EVALSHA", LockScripts.acquire.digest, "2", "k", "redlock.fence:k", "other", "1000", "0", "")))
             #expect(answer <= -1 && answer >= -30_001)
             try await server.perform("PERSIST", "k")
             #expect(try await node.ask(.fencedAcquire("k", .random())) == .refused)
@@ -134,12 +134,22 @@ struct AcquireTests {
         }
     }
 
+    @Test("a plausible hint gives way to a higher counter or floor", arguments: ["redlock.fence:k", "redlock.fence:redlock.floor"])
+    func plausibleHintIsTooLow(key: String) async throws {
+        try await withServerAndNode { server, node async throws in
+            let hint = try await server.microseconds() + 987_654
+            try await server.perform("SET", key, "\(hint + 60_000_000)")
+            #expect(try await node.fence(.fencedAcquire("k", .random(), hint: hint)) == UInt64(hint + 60_000_001))
+        }
+    }
+
     @Test("a hint counts as it is within a second of the server's clock, and is clamped to that beyond")
     func clamp() async throws {
         try await withServerAndNode { server, node async throws in
             let hint = try await server.microseconds() + 987_654
             // This hint stays within a second of the server's clock for almost two seconds.
             #expect(try await node.fence(.fencedAcquire("exact", .random(), hint: hint)) == UInt64(hint))
+            #expect(try await (500_000...607_000).contains(server.milliseconds("PTTL", "redlock.fence:exact")))
             for (key, hint, offset) in [("low", Int64.min, Int64(-1_000_000)), ("zero", 0, -1_000_000), ("high", .max, 1_000_000)] {
                 let before = try await server.microseconds()
                 let fence = Int64(try await node.fence(.fencedAcquire(key, .random(), hint: hint)))

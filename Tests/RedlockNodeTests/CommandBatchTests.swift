@@ -43,13 +43,28 @@ struct CommandBatchTests {
                 == "*6\r\n$3\r\nSET\r\n$9\r\norders/42\r\n$32\r\n\(Self.digits)\r\n$2\r\nNX\r\n$2\r\nPX\r\n$5\r\n10000\r\n")
     }
 
-    @Test("a fenced acquire is EVALSHA with lock and counter, token, ttl, hint, clamp, the counter's ttl and the floor")
+    @Test("a fenced acquire is EVALSHA with lock and counter, token, ttl, hint and the floor")
     func fencedAcquire() {
         #expect(
             Self.batch(.acquire(token: Self.token, ttl: .milliseconds(1_500), fencing: true), hint: 1_763_700_000_123_456)
                 == Self.command(
                     "EVALSHA", LockScripts.acquire.digest, "2", "orders/42", "redlock.fence:orders/42", Self.digits, "1500",
-                    "1763700000123456", "1000000", "600000", Self.floor))
+                    "1763700000123456", Self.floor))
+    }
+
+    @Test(
+        "a fenced acquire also carries the clamp and the counter's ttl if either is unusual",
+        arguments: [(2, "500000", "600000"), (300, "1000000", "660000")])
+    func unusualFencing(quarantine: Int64, clamp: String, counterTTL: String) {
+        var batch = CommandBatch(allocator: ByteBufferAllocator())
+        batch.append(
+            .acquire(token: Self.token, ttl: .seconds(1), fencing: true), key: LockKey("k"),
+            fences: FencingParameters(quarantine: .seconds(quarantine)), hint: 7, to: Self.all, Self.ticket)
+        #expect(
+            String(buffer: batch.buffer)
+                == Self.command(
+                    "EVALSHA", LockScripts.acquire.digest, "2", "k", "redlock.fence:k", Self.digits, "1000", "7", Self.floor, clamp,
+                    counterTTL))
     }
 
     @Test("a raise is EVALSHA with token, fence and the counter's ttl")
@@ -129,7 +144,7 @@ struct CommandBatchTests {
         }
         #expect(
             String(buffer: batch.buffer) == Self.command("SET", "k", value, "NX", "PX", "1000")
-                + call(LockScripts.acquire, "2", "k", "redlock.fence:k", value, "1000", "\(Int64.min)", "1000000", "600000", Self.floor)
+                + call(LockScripts.acquire, "2", "k", "redlock.fence:k", value, "1000", "\(Int64.min)", Self.floor)
                 + call(LockScripts.raise, "2", "k", "redlock.fence:k", value, "7", "600000")
                 + call(LockScripts.extend, "1", "k", value, "1000")
                 + call(LockScripts.release, "1", "k", value))
@@ -189,7 +204,7 @@ struct CommandBatchTests {
                     Self.batch(.acquire(token: Self.token, ttl: ttl, fencing: true), key: "k", hint: hint, as: form)
                         == Self.command(
                             name, LockScripts.acquire[keyPath: pick], "2", "k", "redlock.fence:k", Self.digits, milliseconds, "\(hint)",
-                            "1000000", "600000", Self.floor))
+                            Self.floor))
             }
             #expect(
                 Self.batch(.extend(token: Self.token, ttl: ttl), key: "k", as: form)

@@ -4,6 +4,7 @@ package struct FencingParameters: Hashable, Sendable {
     /// and a lease that has been held for this long may be held for weeks.
     package static let counterRefreshAge = Nanoseconds.seconds(60)
     package static let greatestHintClamp = Nanoseconds.seconds(1)
+    package static let shortestTimeToLive = Nanoseconds.seconds(600)
     /// How far a node's clock must be past a counter before a sweep deletes it. A client of 0.2.10 needs `greatestHintClamp`.
     /// The rest lets `redlock watch` see the counter of a lock that was acquired and released between two of its reads.
     package static let sweepMargin = Nanoseconds.seconds(2)
@@ -29,11 +30,13 @@ package struct FencingParameters: Hashable, Sendable {
     package var clockTolerance: Nanoseconds
     /// How far a fencing token can be ahead of a node's clock, if the clocks are within `clockTolerance`.
     package var greatestLead: Nanoseconds { clockTolerance + hintClamp }
+    /// Whether `hintClamp` and `timeToLive` are what they are for every quarantine from 4 s to 270 s.
+    package var areUsual: Bool { hintClamp == Self.greatestHintClamp && timeToLive == Self.shortestTimeToLive }
 
     /// Derives the constants from `quarantine`, the time for which a restarted node's votes are ignored.
     package init(quarantine: Nanoseconds) {
         hintClamp = min(Self.greatestHintClamp, quarantine / 4)
         clockTolerance = quarantine - hintClamp * 2
-        timeToLive = max(.seconds(600), Self.counterRefreshAge + quarantine * 2)
+        timeToLive = max(Self.shortestTimeToLive, Self.counterRefreshAge + quarantine * 2)
     }
 }

@@ -112,13 +112,15 @@ package struct CommandBatch {
                 out.bulk(ttl.wholeMilliseconds + marginMs)
             }
         case .acquire(let token, let ttl, fencing: true):
-            appendScript(LockScripts.acquire, form, key, fenced: true, arguments: 6, extraBytes: floorBytes, to: nodes, ticket) { out in
+            let count = fences.areUsual ? 4 : 6
+            appendScript(LockScripts.acquire, form, key, fenced: true, arguments: count, extraBytes: floorBytes, to: nodes, ticket) { out in
                 out.bulk(token, suffix)
                 out.bulk(ttl.wholeMilliseconds + marginMs)
                 out.bulk(hint)
+                out.bulk(LockKey.fencePrefix, key: floor)
+                guard !fences.areUsual else { return }
                 out.bulk(fences.hintClamp.count / 1_000)
                 out.bulk(fences.timeToLive.wholeMilliseconds)
-                out.bulk(LockKey.fencePrefix, key: floor)
             }
         case .enqueue(let token, let ttl, let oldToken, let fencing):
             guard let position else { preconditionFailure("an enqueue request needs a position") }

@@ -22,7 +22,7 @@ extension NodeCommand {
         case .setIfEqual(let key, let token, let ttl):
             return ["SET", key.name, token.wireForm, "IFEQ", token.wireForm] + (ttl.map { ["PX", "\($0)"] } ?? ["PXAT", "1"])
         case .acquire(let key, let token, let ttl, let hint, let clamp, let fenceTTL, let floor):
-            let fence = ["\(hint)", "\(clamp)", "\(fenceTTL)", floor?.fenceName].compactMap(\.self)
+            let fence = ["\(hint)", floor?.fenceName ?? "", "\(clamp)", "\(fenceTTL)"]
             return eval(LockScripts.acquire, key, true, [token.wireForm, "\(ttl)"] + fence)
         case .raise(let key, let token, let fence, let fenceTTL):
             return eval(LockScripts.raise, key, true, [token.wireForm, "\(fence)", "\(fenceTTL)"])

@@ -74,8 +74,8 @@ struct ProbeLock {
         let release = Step(
             purpose: .releasing, command: ["EVALSHA", LockScripts.release.digest, "1", key.name, token], calls: [["DEL", key.name]])
         guard usesFencing else { return [set, renew, release] }
-        // The fencing hint, its clamp, and the ttl of the counter.
-        let fencingArguments = ["0", "0", Self.ttlMilliseconds]
+        // The fencing hint, no floor, the hint's clamp, and the ttl of the counter.
+        let fencingArguments = ["0", "", "0", Self.ttlMilliseconds]
         let acquire = Step(
             purpose: .locks,
             command: ["EVALSHA", LockScripts.acquire.digest, "2", key.name, key.fenceName, token, Self.ttlMilliseconds] + fencingArguments,
