@@ -36,6 +36,24 @@ extension EndToEnd {
             }
         }
 
+        @Test func `leaves only keys that expire if it is killed`() async throws {
+            try await withRedisFleet(1) { fleet in
+                let program = Program(nodes: fleet.urls)
+                #expect(try await program("admit", "--yes").status == 0)
+                let bench = try program.start(["bench", "--duration", "60s", "--workers", "1"])
+                let count = "local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do"
+                let expiring = "\(count) if redis.call('PTTL', key) > 0 then n = n + 1 end end return n"
+                let lasting = "\(count) if redis.call('PTTL', key) == -1 then n = n + 1 end end return n"
+                try await eventually("the first lock, and the marker's expiry") {
+                    let markers = try await fleet[0].cli("EVAL", expiring, "0", "redlock-bench:*:redlock.intact")
+                    return try await keys(fleet).contains("worker-1") && markers == "1"
+                }
+                bench.signal(SIGKILL)
+                _ = await bench.end
+                #expect(try await fleet[0].cli("EVAL", lasting, "0", "*redlock-bench*") == "0")
+            }
+        }
+
         @Test func `runs on a server whose pause after a flush is over, and leaves no marker`() async throws {
             try await withRedisFleet(1) { fleet in
                 let program = Program(nodes: fleet.urls, variables: ["REDLOCK_MAX_TTL": "4s"])

@@ -13,7 +13,7 @@ struct BenchCommand: AsyncParsableCommand {
         discussion: """
             Acquires and releases locks, first with one worker and then with multiple concurrent workers. The benchmark uses unique names, \
             so it doesn't touch your locks. It deletes its keys when it finishes, even after Ctrl-C. If it is killed, its locks expire \
-            after 10 s, and their fencing counters after ten minutes.
+            after 10 s, and its other keys after ten minutes.
 
             The workers send requests as fast as the nodes can respond. To limit the load to about that of one client, pass --workers 1.
 
@@ -44,6 +44,8 @@ struct BenchCommand: AsyncParsableCommand {
     @Flag(help: "Print JSON.") var json = false
     @OptionGroup(title: "Nodes") var nodes: NodeOptions
 
+    private static let markerTTL = "\(FencingParameters.shortestTimeToLive.wholeMilliseconds)"
+
     func run() async throws {
         let span = duration ?? .seconds(4)
         try require(
@@ -61,17 +63,19 @@ struct BenchCommand: AsyncParsableCommand {
         // On a node that fails over, the floor and the marker are those of the user's locks.
         let marker = LockKey("\(configuration.keyPrefix)\(LockKey.intactMarkerName)")
         let keysOfPrefix = deployment.failsOver ? [] : [.floor(of: configuration.keyPrefix), marker]
-        if !deployment.failsOver { await copyIntactMarker(to: marker, deployment) }
-        let redlock = try Redlock.withoutLogging(configuration)
 
         // Yields a signal's number if the benchmark is interrupted, and nil when it completes.
         let (endings, continuation) = AsyncStream.makeStream(of: Int32?.self)
         try SignalRelay.start([SIGINT, SIGTERM, SIGHUP]) { continuation.yield($0) }
+        if !deployment.failsOver { await copyIntactMarker(to: marker, deployment) }
+        let redlock = try Redlock.withoutLogging(configuration)
         let ttl = min(.seconds(10), configuration.maxTTL)
         let warmUpTimeout = deployment.queryTimeout.duration + configuration.attemptTimeout
         let measuring = Task {
             defer { continuation.yield(nil) }
-            return await Self.measure(redlock, on: resources, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout)
+            return await Self.measure(redlock, on: resources, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout) {
+                if !deployment.failsOver { await Self.expire(marker, deployment) }
+            }
         }
         let interruption = await endings.first { _ in true } ?? nil
         measuring.cancel()
@@ -84,17 +88,22 @@ struct BenchCommand: AsyncParsableCommand {
 
     /// Runs a trial with one worker and then one with a worker for each resource. If the warm-up fails, only its
     /// failure is returned.
+    ///
+    /// - Parameter afterWarmUp: runs concurrently with the trials.
     private static func measure(
-        _ redlock: Redlock, on resources: [String], for span: Duration, ttl: Duration, warmUpTimeout: Duration
+        _ redlock: Redlock, on resources: [String], for span: Duration, ttl: Duration, warmUpTimeout: Duration,
+        afterWarmUp: @Sendable () async -> Void
     ) async -> [BenchSamples] {
         // The first lock waits for the connections, so it is not measured.
         var warmUp = BenchSamples()
         guard await warmUp.cycle(redlock, resources[0], ttl: ttl, waiting: warmUpTimeout) else { return [warmUp] }
+        async let housekeeping: Void = afterWarmUp()
         let counts = resources.count == 1 ? [1] : [1, resources.count]
         var measured: [BenchSamples] = []
         for count in counts where !Task.isCancelled {
             measured.append(await .take(from: redlock, on: resources.prefix(count), for: span / counts.count, ttl: ttl))
         }
+        await housekeeping
         return measured
     }
 
@@ -120,7 +129,14 @@ struct BenchCommand: AsyncParsableCommand {
         _ = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
             let read = ["GET", "\(deployment.prefix)\(LockKey.intactMarkerName)"].asBytes
             guard case .bulk(let marker) = try await node.replies(to: [read])[0] else { return }
-            _ = try await node.replies(to: [["SET", copy.name].asBytes + [marker]])
+            _ = try await node.replies(to: [["SET", copy.name].asBytes + [marker] + ["PX", Self.markerTTL].asBytes])
+        }
+    }
+
+    /// Clients store the marker without an expiry, so each killed benchmark would otherwise leave a key forever.
+    private static func expire(_ marker: LockKey, _ deployment: Deployment) async {
+        _ = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
+            _ = try await node.send(["PEXPIRE", marker.name, markerTTL])
         }
     }
 
