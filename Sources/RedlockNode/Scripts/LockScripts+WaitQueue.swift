@@ -38,7 +38,6 @@
 /// | `KIND` | Lock | The waiter |
 /// |---|---|---|
 /// | 0 | exclusive | polls: it learns of the handover from its next request |
-/// | 1 | exclusive | is subscribed, and understands no proof |
 /// | 2 | shared | polls |
 /// | 3 | shared | is subscribed |
 /// | 5 | exclusive | is subscribed, and wants a proof in the message |
