@@ -18,7 +18,8 @@
 /// No system has higher process IDs.
 #define PID_LIMIT (1 << 22)
 
-/// How often the guard must have seen an orphan before that counts as having detached on purpose.
+/// How often the guard must have seen an orphan before that counts as having detached on purpose. With a look every 100 ms,
+/// a daemon that has detached in the 200 ms before an unexpected signal ends with the run.
 enum { SETTLED = 2 };
 
 struct child_run {

@@ -10,6 +10,9 @@
 //
 // Programs under nohup are spared too, with their descendants and pipelines, but only when `redlock` says so. Any step of a script may
 // ignore SIGHUP, and must still end with an interrupted script.
+//
+// The signs of nohup are an ignored SIGHUP, and on Linux the variable that bash and zsh set. Without that variable, a program stays work if
+// it installs a handler for SIGHUP, or if the command or the caller of `redlock` ignores SIGHUP too.
 #include "internal.h"
 
 /// The verdict on a process, which is all false if the table lacks it.

@@ -5,14 +5,19 @@ import Foundation
 ///
 /// The command's work (see ``CommandWork``) must end before another client can acquire the lock, so the run finishes only when all of it
 /// is gone. If the command exits by itself, the run waits for the rest. Otherwise, the work gets SIGTERM, and SIGKILL after the grace
-/// period.
+/// period. A command that catches a signal which `redlock` has not seen, and then exits, counts as having exited by itself.
 ///
 /// The machine also mirrors job control. A suspended `redlock` extends no lock, so it suspends itself only after all of the command
-/// has stopped, and the command resumes only if the lock is still valid.
+/// has stopped, and the command resumes only if the lock is still valid. If the command catches or ignores SIGTSTP, it does not stop, so
+/// `redlock` keeps running and keeps the lock.
 ///
 /// If a process uses the terminal from the background, the system sends SIGTTIN or SIGTTOU to its whole group. So the command usually
 /// stops too, and then gets the terminal. But `timeout --foreground sh ask` ignores both signals. Only `sh` stops, and no SIGCHLD tells
-/// us. So for such a command, the machine also hears of stopped members of its group.
+/// us. So for such a command, the machine also hears of stopped members of its group. This has three limits:
+///
+/// - In a background job, the prompt waits for `fg` under the lock, even after a SIGTERM, which a stopped program does not handle.
+/// - In a nested run, the prompt gets the terminal only if the outer run's standard input and output are the terminal.
+/// - The whole group is resumed, including a member that was stopped on purpose.
 ///
 /// Timers are armed first, because a signal can take a reading of the process table. Messages are printed last.
 struct RunMachine: Hashable {
