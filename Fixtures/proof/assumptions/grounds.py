@@ -40,13 +40,17 @@ class Tested:
 
 @dataclass
 class Stated:
-    """Guarantees.md asks it of the operator, under `label`. Most labels say several things, so `words` picks one."""
+    """Guarantees.md asks it of the operator, under `label`. Most labels say several things, so `words` picks one.
+
+    Protocol.md repeats some labels with their formal wording, which `page` selects.
+    """
 
     label: str
     words: str
+    page: str = 'Guarantees.md'
 
     def exists(self) -> bool:
-        manual = read('Sources/Redlock/Redlock.docc/Guarantees.md')
+        manual = read(f'Sources/Redlock/Redlock.docc/{self.page}')
         item = re.search(rf'^\* \*\*{self.label}\*\*.*(\n  .*)*', manual, re.MULTILINE)
         return item is not None and self.words in ' '.join(item.group().split())
 

@@ -140,7 +140,8 @@ ASSUMPTIONS = [
     Assumption(
         'The name leads to terms in one order, and to a former one for at most D.',
         ['B1', 'lookup'],
-        [Stated('B1', 'finds an earlier term'), Enforced('PrimaryLookup'), Enforced('LookupStart')]),
+        [Stated('B1', 'stops routing clients to the old primary'), Stated('B1', 'only if that server has a higher'),
+         Stated('B1', 'finds an earlier term', 'Protocol.md'), Enforced('PrimaryLookup'), Enforced('LookupStart')]),
     Assumption(
         'Whoever writes a marker has looked up the same name, with the same D and witnesses.',
         ['lookup', 'witnesses.py'],
@@ -148,7 +149,7 @@ ASSUMPTIONS = [
     Assumption(
         'A witness never returns to an earlier term.',
         ['witnesses.learn_of_failover'],
-        [Stated('B1', 'never goes back')]),
+        [Stated('B1', 'never goes back'), Stated('B1', 'never goes back to reporting an earlier term', 'Protocol.md')]),
     Assumption(
         'A lookup asks the witnesses anew, and a majority of distinct ones names one primary and epoch.',
         ['witnesses.begin', 'witnesses.answer', 'witnesses.end'],
@@ -202,7 +203,7 @@ ASSUMPTIONS = [
     Assumption(
         'No reset of the statistics hides a snapshot.',
         ['reset_statistics', 'B6 no RESETSTAT'],
-        [Stated('B6', '`CONFIG RESETSTAT`'), Stated('B6', 'An earlier reset')]),
+        [Stated('B6', '`CONFIG RESETSTAT`'), Stated('B6', 'An earlier reset', 'Protocol.md')]),
     Assumption(
         'Shortly before an heir, epochs do not fall, and only a restart begins a second term in one epoch.',
         ['B6 epochs rise', 'B6 one promotion in an epoch', 'B6 addresses stay'],

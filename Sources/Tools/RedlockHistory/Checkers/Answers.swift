@@ -23,7 +23,12 @@ struct GroundTruth {
     /// Whether a call ended in an outage that its client has had the time to notice.
     ///
     /// An outage can pass from one node to another. The client then sees the first node return, and needs that time again to
-    /// notice the second. That excuses only a call in the client's local queue, which asks no node (EdgeCases.md#the-wait-queue).
+    /// notice the second. That excuses only a call in the client's local queue, which asks no node
+    /// (Guarantees.md#inexact-answers).
+    ///
+    /// For example, there are two nodes, and node 1 is stalled. Just before node 1 recovers, the client is partitioned from node 2,
+    /// and briefly believes that the outage is over. A queued call that times out at that moment throws `contended`, although the
+    /// lock has no holder and a quorum was never available during the call's wait.
     fileprivate func mustKnowOfOutage(atEndOf call: Call, leases: [Int: HeldLease]) -> Bool {
         let view = availability[call.process]
         let timeToNotice = call.endedAt - settings.detection...call.endedAt

@@ -1,6 +1,11 @@
 import RedlockCore
 
-/// The connections that the network has silently dropped in a quiet run, and what that may cost (EdgeCases.md#dropped-connections).
+/// The connections that the network has silently dropped in a quiet run, and what that may cost (Guarantees.md#inexact-answers).
+///
+/// A client notices that a node has stopped responding, and replaces the connection. The replacement comes too late if the call
+/// is about to time out and has no `waitingForNodes`, or if the replacement is dropped too: to avoid overloading a slow server, the
+/// client then waits for its connection timeout before it tries again. The manual's third case, a node that has recently been slow,
+/// has no excuse here.
 struct DroppedConnections {
     /// A waiting call renews its queue entry within 1.5 s, and then needs time to notice the silence and to back off.
     private static let timeToAskAgain = Nanoseconds.seconds(2)

@@ -39,9 +39,10 @@ extension Checker {
 
 /// What a history shows of one semaphore's turnstile: a turn begins when an earlier call ends.
 ///
-/// A client has one entry at the turnstile, and misses its turn in two cases (EdgeCases.md#semaphore-fairness). Its first call
+/// A client has one entry at the turnstile, and misses its turn in two cases (Guarantees.md#inexact-answers). Its first call
 /// gives up, and the next one has not enqueued yet. Or it has passed the turnstile on, and is then refused the free permit, because a
-/// new call of another client has taken that for a round trip.
+/// new call of another client has taken that for a round trip. The client regains its place after a few round trips, but any calls
+/// whose turn has begun in the meantime go first.
 private struct Turns {
     let calls: [Call]
     /// The leases of each permit.

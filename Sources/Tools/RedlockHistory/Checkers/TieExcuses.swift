@@ -54,7 +54,10 @@ struct TieExcuses {
     // MARK: A tie for one of several locks
 
     /// The calls that stayed tied with a part of their locks, and each rival that could find a lock taken or stayed tied as well.
-    /// The error of such a call may be the only sign that no body runs (EdgeCases.md#acquiring-locks).
+    /// The error of such a call may be the only sign that no closure runs (Guarantees.md#inexact-answers).
+    ///
+    /// For example, A has acquired one lock, and keeps it while the votes for another lock are tied. B finds the first lock held, or
+    /// is tied too, and gives up. A then runs out of time and gives up as well.
     private var tiedSetsAndRivals: [Call] {
         calls.filter { hasStayedTied($0) && hasKeptPartOfSet($0) }.flatMap { set in
             let rivals = calls.filter { $0.interval.overlaps(set.interval) && $0.resources.contains(where: set.resources.contains) }
@@ -89,7 +92,11 @@ struct TieExcuses {
     // MARK: A grant on a connection that was replaced
 
     /// Whether a call found a rival's key on a quorum, and the rival had to roll that attempt back, because it had abandoned one of the
-    /// grants with its connection (C8). Only the rival's retry can get the lock then (EdgeCases.md#acquiring-locks).
+    /// grants with its connection (C8). Only the rival's retry can get the lock then (Guarantees.md#inexact-answers).
+    ///
+    /// For example, A stores its key on a bare majority of the nodes. B finds that key, and gives up. One of A's connections is slow,
+    /// so A replaces it before that node's vote arrives. A can't count a vote that it never received, so it rolls back and retries.
+    /// The lock had no holder during B's call, and then goes to A or to a third client.
     func hasMetUncountedHold(_ call: Call) -> Bool {
         guard let sighting = sightingOfBlockingAttempt(by: call) else { return false }
         let rivals = calls.filter { $0.id != call.id && $0.resources.contains(where: call.resources.contains) }
@@ -105,7 +112,8 @@ struct TieExcuses {
         return blockedByLateKeys.overlaps(sighting)
     }
 
-    /// When the keys of one attempt looked like those of a holder whose other keys are on the nodes that cannot vote (Guarantees.md).
+    /// When the keys of one attempt looked like those of a holder whose other keys are on the nodes that cannot vote
+    /// (Guarantees.md#inexact-answers). Protocol.md#slow-nodes shows how a request arrives after its release.
     private static func apparentHolds(of keys: [KeyLife], in operations: [Operation], _ settings: RunSettings) -> [Intervals.Interval] {
         var mayHaveKey = Dictionary(grouping: keys, by: \.key.node).mapValues { $0.map(\.interval) }
         for operation in operations where operation.process == Operation.world {
