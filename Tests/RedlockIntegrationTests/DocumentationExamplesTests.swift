@@ -156,14 +156,25 @@ import Configuration
     }
     #endif
 
+    @Test func `the key prefix comes before the name of a lock`() async throws {
+        try await withRedisServer { server in
+            let nodes = [server.url + "?throwaway=true"]
+            // example: GettingStarted
+            var configuration = RedlockConfiguration(nodes: nodes)
+            configuration.keyPrefix = "{billing}:"
+            let redlock = try Redlock(configuration: configuration)
+            // end
+            let found = try await redlock.withLock("orders/42") { try await server.cli("EXISTS", "{billing}:orders/42") }
+            #expect(found == "1")
+            await redlock.shutdown()
+        }
+    }
+
     @Test func `other clients see the name of a holder`() async throws {
         let fleet = try await TestFleet(nodes: 3)
-        let nodes = fleet.urls
-        // example: GettingStarted
-        var configuration = RedlockConfiguration(nodes: nodes)
-        configuration.holderName = .process("billing")  // billing@web-3:4711
+        var configuration = RedlockConfiguration(nodes: fleet.urls)
+        configuration.holderName = .process("billing")
         let redlock = try Redlock(configuration: configuration)
-        // end
         try await redlock.withLock("stock/42") { _ in
             var leaders = redlock.leader(of: "stock/42").makeAsyncIterator()
             let leader = try await leaders.next()
