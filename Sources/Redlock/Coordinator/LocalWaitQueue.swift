@@ -11,6 +11,8 @@ import RedlockCore
 /// turn. If too few nodes answer, the queue is dissolved: in turn, each call would wait for the timeouts of all calls
 /// before it. A call joins again when it is refused. Consecutive readers do not exclude each other, and ask together.
 ///
+/// A client without scripts has no entries at the nodes, and so no local queue either. Each of its calls asks the nodes.
+///
 /// **Example.** A, B and C arrive, and A attempts. A is granted, so B enqueues at the nodes, and C waits behind B.
 struct LocalWaitQueue {
     /// The most readers that enqueue at the nodes together with a new head. Each of them loads the nodes.
