@@ -54,7 +54,7 @@ extension Redlock {
         ///
         /// If the process crashes or loses the lease before releasing it, the lock stays unavailable for this time or
         /// for `maxTTL`, whichever is shorter. If the TTL is shorter than that, the client raises the TTL to match. See
-        /// <doc:EdgeCases#Cooldowns> for other situations in which the nodes can forget a cooldown.
+        /// <doc:ScheduledJobs#A-cooldown-ends-early> for other situations in which the nodes can forget a cooldown.
         public var atLeast: Duration?
 
         /// How long the call waits during an outage, when too few nodes can vote. By default (nil),

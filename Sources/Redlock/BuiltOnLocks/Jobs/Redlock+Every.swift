@@ -9,7 +9,8 @@ extension Redlock {
         /// The start of this run's period, as the time since 1970-01-01 00:00 UTC according to the nodes' clocks.
         ///
         /// The value is the same for all attempts in a period, so you can use it as an idempotency key. Build the key
-        /// from both values of `components`, because the description is rounded.
+        /// from both values of `components`, because the description is rounded. An extra run that an operator has
+        /// requested gets the start of the current period, even if that period has already had a run.
         ///
         /// To convert the value to a `Date`, use `Double(periodStart.components.seconds)`. Dividing by `.seconds(1)`
         /// can introduce a rounding error that moves midnight to the previous day.
@@ -50,6 +51,10 @@ extension Redlock {
     ///
     /// If the closure throws, is cancelled or loses its lock, or if its process crashes, one of the processes retries
     /// after a backoff. Errors from the closure are logged and counted in the metrics, and don't end the call.
+    ///
+    /// The call notices a change made with `redlock jobs` within a third of `maxTTL`, or one minute if that is shorter.
+    /// While the job is retired, the call logs a warning and keeps waiting. If a run that an operator has requested
+    /// fails, it is retried only if the job's limits for that period aren't used up yet.
     ///
     /// The call returns when its task is cancelled, or when an enclosing `ServiceGroup` starts to shut down.
     /// Cancellation also cancels a running closure. A graceful shutdown lets the closure finish, and calls inside the
