@@ -29,7 +29,14 @@ extension TestFleet {
     ///
     /// The test, its child tasks and the closures of its locks all run on one thread. Work on `@MainActor` or on other
     /// threads, such as a server or a database driver, takes real time. Await that work inside
-    /// ``withClockStopped(_:)``.
+    /// ``withClockStopped(_:)``. A `Task` that your code starts begins on the test's thread, but moves to the global
+    /// executor after any work that takes real time.
+    ///
+    /// Log handlers and metrics backends are called later, on another thread. `shutdown()` waits up to 0.25 s of real
+    /// time for the log handler, and the virtual clock is stopped during that wait.
+    ///
+    /// A stuck test is cancelled. However, a loop that ignores cancellation or runs in its own `Task` keeps its thread
+    /// busy until the process exits.
     ///
     /// While the test runs, this method installs the Swift runtime's `swift_task_enqueueGlobal_hook`. Jobs from other
     /// threads are forwarded to the previous hook, which is restored when the last virtual-time test ends.
