@@ -79,6 +79,10 @@ extension TestFleet {
     /// Simulating a day of scheduled jobs takes only seconds, because clients check idle nodes only once a minute. In
     /// the last two minutes of the span, they check every two seconds as usual.
     ///
+    /// The cost is proportional to the number of clients times the number of nodes, so use `nodes: 1` for long spans.
+    /// If `failover` is set, clients check the primary continuously, so advancing by a day takes minutes. Instead, skip
+    /// to the job's next run with ``stepClocks(by:)``, and allow time for the quarantine that the jump causes.
+    ///
     /// Outside of ``inVirtualTime(nodes:startingAt:skipsIdleTime:seed:waiting:_:)``, this call sleeps for `span` in
     /// real time.
     public func advance(by span: Duration) async {

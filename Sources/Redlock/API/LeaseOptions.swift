@@ -79,6 +79,14 @@ extension Redlock {
         ///
         /// The lease keeps the outer call's TTL and options. If the inner call's options request something that the
         /// outer lease doesn't provide, the client logs a warning.
+        ///
+        /// Without this option, a nested `withLockIfAvailable` or `tryAcquire` returns nil, and the client logs a
+        /// warning the first time. A `Task` that the closure starts waits for the lock like any other caller. If the
+        /// closure also awaits that task, neither can proceed, and the task throws `nested` when its wait times out.
+        ///
+        /// If a reader's closure starts a task that acquires the same lock in shared mode, use this option in the task.
+        /// Otherwise, the task can queue behind a writer that is itself waiting for the closure to finish. The client
+        /// logs a warning about this situation after one second.
         public var reentrant: Bool
 
         /// Creates lease options. Each parameter sets the property of the same name.

@@ -27,7 +27,8 @@ extension Redlock {
     /// Use it only for display, such as in dashboards. To do work only if a lock is available, call
     /// `withLockIfAvailable`.
     ///
-    /// - Parameter resource: The name of the lock.
+    /// - Parameter resource: The name of the lock. A semaphore's name isn't the name of a lock, so use
+    ///   ``RedlockSemaphore/usage()`` for a semaphore.
     /// - Throws: `unreachable` during an outage, or if the result depends on a node that is down. Also `cancelled`,
     ///   `shutDown` or `invalidConfiguration`.
     public func status(of resource: String) async throws(RedlockError) -> LockStatus {

@@ -52,6 +52,14 @@ extension Redlock {
     /// If the closure throws, is cancelled or loses its lock, or if its process crashes, one of the processes retries
     /// after a backoff. Errors from the closure are logged and counted in the metrics, and don't end the call.
     ///
+    /// The backoff starts at 10 s or 5% of the period, whichever is shorter. It doubles after each failure, up to 25% of
+    /// the period. The process whose run failed waits up to 20 s longer, which gives another process the chance to try
+    /// first.
+    ///
+    /// After a crash, the retry starts within 50 s by default, or later if earlier failures have increased the backoff.
+    /// The job's lock expires within 30 s, and another process notices within 10 s. That process then waits for up to
+    /// 10 s more, in case the run did complete and its result is about to be stored.
+    ///
     /// The call notices a change made with `redlock jobs` within a third of `maxTTL`, or one minute if that is shorter.
     /// While the job is retired, the call logs a warning and keeps waiting. If a run that an operator has requested
     /// fails, it is retried only if the job's limits for that period aren't used up yet.

@@ -70,7 +70,7 @@ extension Redlock {
     /// ```
     ///
     /// Use the result only for display, such as in dashboards, because the leader may have changed by the time you read
-    /// an element. The sequence yields nothing while too few nodes can vote.
+    /// an element. Paused nodes are ignored, and the sequence yields nothing while too few nodes can vote.
     ///
     /// - Parameters:
     ///   - resource: The name of the election, as passed to `lead`.

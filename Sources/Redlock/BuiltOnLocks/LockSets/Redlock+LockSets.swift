@@ -17,6 +17,10 @@ extension Redlock {
     /// **Not guaranteed:** atomic acquisition. If another client holds one of the locks, the call waits for that lock
     /// while keeping the locks whose names come before it in byte order.
     ///
+    /// Establishing the single fencing token costs a second round trip. `waiting` and `waitingForNodes` apply to the
+    /// call as a whole, not separately to each lock. ``LeaseOptions/maximumHold`` and ``LeaseOptions/atLeast`` count
+    /// from the moment that the call holds all of its locks.
+    ///
     /// - Parameters:
     ///   - resources: The names of up to 100,000 locks, in any order. Duplicates are ignored.
     ///   - mode: `.exclusive` (the default) or `.shared`, for all of the locks.

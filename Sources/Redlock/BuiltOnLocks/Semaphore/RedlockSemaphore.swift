@@ -16,6 +16,14 @@ import RedlockCore
 /// **Guaranteed:** there are never more than `permits` holders. If clients use different limits, the highest limit
 /// applies. To lower the limit, restart the clients one at a time with the new value. The new limit takes effect once
 /// every client uses it.
+///
+/// Waiters receive permits in FIFO order. A waiting client that crashes or stalls delays the others by at most 5 s,
+/// unless round trips exceed 250 ms. The order depends on an internal lock, whose name starts with the semaphore's name
+/// and `#`. A client whose ACL user can't access that lock's keys, or can't run `EXISTS`, still gets permits, but not
+/// in order.
+///
+/// A call that ends without a permit doesn't prove that all permits were held simultaneously. It only shows that each
+/// permit either had a holder at some point during the call, or was given to an earlier caller.
 public final class RedlockSemaphore: Sendable {
     /// A permit that you hold, consisting of its number and the lease on its lock.
     public struct Permit: Sendable {

@@ -7,7 +7,9 @@ import RedlockNode
 import Synchronization
 
 /// Lets every command end early, and report what it has found, at Ctrl-C, SIGTERM or a closed terminal. A second signal ends the
-/// process at once.
+/// process at once, with the status 128 plus the signal's number. In `test`, a watchdog process then still stops the servers and the
+/// copies, as it does after SIGKILL. `verdict.json` says `unknown`, unless the harness had already found a crash, a copy that ignored
+/// SIGTERM or a failed check.
 enum Interruption {
     private static let names = [SIGINT: "SIGINT", SIGTERM: "SIGTERM", SIGHUP: "SIGHUP"]
     /// The first signal, or 0.
