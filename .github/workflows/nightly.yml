@@ -34,7 +34,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
       - run: ./cluster.sh setup
       - run: Fixtures/mutants/run ${{ matrix.group }}
-  # The programs and data of earlier versions, and a service that depends on the package.
+  # The previous version, the stored formats, and a service that depends on the package.
   dependents:
     runs-on: ubuntu-latest
     container: swift:6.3-bookworm

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""compare.py VERSION OLD NEW: runs the operator's commands with two `redlock` binaries, on the same servers and keys.
+"""compare.py OLD NEW: runs the operator's commands with two `redlock` binaries, on the same servers and keys.
 
 It prints each difference in exit status, JSON, or the number of commands that the servers executed. It exits with 1
-if differences.txt does not list all of them as intended for VERSION, which is the version of OLD.
+if differences.txt does not list all of them as intended.
 """
 import json
 import math
@@ -204,10 +204,9 @@ def describe(path: str, old: list[str], new: list[str]) -> str:
     return " -> ".join("; ".join(values) or "nothing" for values in changed)
 
 
-def intended_patterns(version: str) -> list[str]:
+def intended_patterns() -> list[str]:
     lines = (HERE / "differences.txt").read_text().splitlines()
-    entries = [line.split(": ", 1) for line in lines if line and not line.startswith("#")]
-    return [pattern for versions, pattern in entries if version in versions.split()]
+    return [line for line in lines if line and not line.startswith("#")]
 
 
 def compare(binaries: list[str], situation: Situation) -> list[str]:
@@ -223,8 +222,8 @@ def compare(binaries: list[str], situation: Situation) -> list[str]:
     return found
 
 
-def main(version: str, *binaries: str) -> int:
-    patterns = intended_patterns(version)
+def main(*binaries: str) -> int:
+    patterns = intended_patterns()
     unexpected = 0
     # Most of the time is spent in timeouts, so the situations can run concurrently.
     with ThreadPoolExecutor(4) as pool:
@@ -232,9 +231,9 @@ def main(version: str, *binaries: str) -> int:
             is_intended = any(re.match(pattern, difference) for pattern in patterns)
             unexpected += not is_intended
             print("intended  " if is_intended else "UNEXPECTED", difference, flush=True)
-    print(f"{version}: {len(SITUATIONS) * len(COMMANDS)} comparisons, {unexpected} unexpected differences")
+    print(f"{len(SITUATIONS) * len(COMMANDS)} comparisons, {unexpected} unexpected differences")
     return 1 if unexpected else 0
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]) if len(sys.argv) == 4 else __doc__)
+    sys.exit(main(*sys.argv[1:]) if len(sys.argv) == 3 else __doc__)

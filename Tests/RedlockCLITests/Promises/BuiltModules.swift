@@ -7,7 +7,7 @@ import TestSupport
 enum BuiltModules {
     private static let products = URL(filePath: Program.path).deletingLastPathComponent().resolvingSymlinksInPath()
 
-    // Each compiler has its own wording for declarations and messages, and the tests expect that of Swift 6.3.
+    // Each compiler has its own wording for messages, and the tests expect that of Swift 6.3.
     #if compiler(>=6.3) && compiler(<6.4)
     static let hasExpectedWording = true
     #else

@@ -4,18 +4,12 @@ import TestSupport
 import Testing
 
 extension Program {
-    /// The path of an earlier version's `redlock`, if REDLOCK_OLD names one.
+    /// The path of the previous version's `redlock`, if REDLOCK_OLD names one.
     static let old = ProcessInfo.processInfo.environment["REDLOCK_OLD"]
-
-    /// Whether a command of that version has this option.
-    static func oldKnows(_ option: String, of command: String) async throws -> Bool {
-        guard let old else { return false }
-        return try await Program().start([command, "--help"], old).end.output.contains(option)
-    }
 }
 
 extension EndToEnd {
-    /// Runs an earlier version of `redlock` together with this one, on the same servers.
+    /// Runs the previous version of `redlock` together with this one, on the same servers.
     @Suite("Old and new clients", .takesTurns, .enabled(if: Program.old != nil, "Fixtures/promises/run runs them"), .timeLimit(.minutes(5)))
     struct OldClientTests {
         enum Version: CaseIterable {
@@ -86,10 +80,9 @@ extension EndToEnd {
         }
 
         /// A client that ignored `?failover=` would lock without the pause that the other clients rely on (B3).
-        @Test("a version either refuses the URL of a node that fails over, or keeps its pause")
+        @Test("the previous version keeps the pause of a node that fails over")
         func failoverURLs() async throws {
             let old = try #require(Program.old)
-            let knowsFailover = try await Program.oldKnows("--failover", of: "run")
             try await withRedisFleet(3) { fleet in
                 for server in fleet.servers { _ = try await Program(nodes: [server.url])("admit", "--yes") }
                 let hosts = fleet.servers.map { "127.0.0.1:\($0.port)" }.joined(separator: ",")
@@ -97,17 +90,14 @@ extension EndToEnd {
                     for (nodes, options) in [([url], []), ([], ["--node", url])] {
                         let arguments = ["run", "x", "--wait", "1s"] + options + ["--", "echo", "ran"]
                         let end = try await Program(nodes: nodes).start(arguments, old).end
-                        #expect(end.status == (knowsFailover ? 75 : 64) && end.output.isEmpty, "\(url): \(end)")
+                        #expect(end.status == 75 && end.output.isEmpty, "\(url): \(end)")
                     }
                 }
             }
         }
 
         /// An old client that meets the new primary first begins a pause, so an heir is certain only if the holder is new.
-        @Test(
-            "exclude each other through a planned failover, and an old client accepts an heir",
-            .enabled("the old version has no nodes that fail over") { try await Program.oldKnows("--failover", of: "run") },
-            arguments: Version.allCases)
+        @Test("exclude each other through a planned failover, and an old client accepts an heir", arguments: Version.allCases)
         func plannedFailover(holder: Version) async throws {
             let old = try #require(Program.old)
             let log = EventLog()
@@ -138,9 +128,7 @@ extension EndToEnd {
             }
         }
 
-        @Test(
-            "a job does not run again after the other version has imported its export",
-            .enabled("the old version exports no jobs") { try await Program.oldKnows("--export", of: "jobs") }, arguments: Version.allCases)
+        @Test("a job does not run again after the other version has imported its export", arguments: Version.allCases)
         func export(writer: Version) async throws {
             let file = EventLog()
             defer { file.remove() }

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// The recorded interfaces of earlier versions, in Fixtures/promises.
+/// The recorded interfaces and stored formats in Fixtures/promises.
 enum Promises {
     static let folder = Repository.root.appending(path: "Fixtures/promises")
 
