@@ -39,10 +39,6 @@ extension Redlock {
     /// - ``extend(to:)``
     /// - ``downgrade()``
     /// - ``release()``
-    ///
-    /// ### Deprecated
-    ///
-    /// - ``loss``
     public final class Lease: Sendable {
         /// The state that the lease shares with its quorum coordinator. For a lease on several resources, the state of
         /// the first lock.

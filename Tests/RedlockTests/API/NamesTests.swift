@@ -45,7 +45,7 @@ struct NamesTests {
         }
     }
 
-    @Test("A lease extends itself until it is released, unless the caller gives a ttl")
+    @Test("A lease extends itself until it is released, unless it is manual")
     func byHand() async throws {
         try await inEachOrder { fleet in
             var configuration = fleet.configuration
@@ -65,44 +65,6 @@ struct NamesTests {
             for lease in kept {
                 #expect(lease.isValid)
                 await lease.release()
-            }
-            await redlock.shutdown()
-        }
-    }
-
-    @available(*, deprecated, message: "it uses the former names")
-    @Test("Former names go on working")
-    func formerNames() async throws {
-        try await inEachOrder { fleet in
-            var configuration = fleet.configuration
-            configuration.retry = .init(base: .milliseconds(2))
-            configuration.connection.stallTimeout = .seconds(20)
-            configuration.connection.inFlightLimit = 1_000
-            configuration.useKeys(of: .pottery)
-            #expect(configuration.keyPrefix == "redlock:" && configuration.connection.inFlightLimit == 1_000)
-            let redlock = try Redlock(configuration: configuration)
-            try await redlock.withLock("nightly", ttl: .seconds(1), atLeast: .seconds(30)) { _ in }
-            let early = try await redlock.tryAcquire("nightly", ttl: .seconds(1), options: .manual)
-            #expect(early == nil)
-            let value = try await redlock.withLock(uninterrupted: "stock", ttl: .seconds(10)) { _ in 42 }
-            #expect(value == 42)
-            try await redlock.withLock("stock") { lease in
-                #expect(lease.signedFencingToken == lease.fencingToken)
-                try await redlock.withLock("stock", reentrant: true) { #expect($0 === lease) }
-                try await redlock.withUninterruptedLock("stock", reentrant: true) { #expect($0 === lease) }
-                let values = [
-                    try await redlock.withLock("stock", reentrant: true) { 42 },
-                    try await redlock.withUninterruptedLock("stock", reentrant: true) { 42 },
-                ]
-                #expect(values == [42, 42])
-            }
-            let lease = try await redlock.acquire("stock", ttl: .seconds(1), options: .manual)
-            #expect(await lease.loss == .notExtended)
-            await #expect(throws: CancellationError.self) {
-                try await redlock.lead("scheduler") { term in
-                    #expect(term.number == term.fencingToken)
-                    throw CancellationError()
-                }
             }
             await redlock.shutdown()
         }

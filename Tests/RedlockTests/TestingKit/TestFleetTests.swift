@@ -50,19 +50,17 @@ struct TestFleetTests {
         }
     }
 
-    @available(*, deprecated, message: "it uses the deprecated names")
-    @Test("A fleet has five nodes, numbered from 1, and the deprecated names count from 0")
+    @Test("A fleet has five nodes, numbered from 1")
     func numbers() async throws {
         let fleet = try await TestFleet()
         let redlock = try Redlock(configuration: fleet.configuration)
         #expect(fleet.urls.count == 5)
-        await fleet.kill(0)
+        await fleet.kill(node: 1)
         await fleet.kill(node: 5)
-        await fleet.kill(4)
         let lease = try await redlock.acquire("job", ttl: .seconds(60), options: .manual)
         await fleet.kill(node: 1)
         try await lease.extend()
-        await fleet.pause(1)
+        await fleet.pause(node: 2)
         await fleet.resume(node: 2)
         try await lease.extend()
         await lease.release()

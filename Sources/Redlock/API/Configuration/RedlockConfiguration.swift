@@ -47,12 +47,6 @@ import RedlockNode
 /// - ``usesScripts``
 /// - ``holderName``
 /// - ``lanes``
-///
-/// ### Deprecated
-///
-/// - ``retry-swift.property``
-/// - ``useKeys(of:)``
-/// - ``OtherLibrary``
 public struct RedlockConfiguration: Sendable {
     /// The nodes that vote on locks, up to 32. Each node is an independent standalone server, or a Sentinel, Cluster or
     /// managed deployment.

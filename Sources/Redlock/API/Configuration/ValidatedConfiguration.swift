@@ -50,7 +50,7 @@ struct ValidatedConfiguration: Sendable {
         waiting = try Self.positive(settings.waiting, "waiting", orZero: true)
         waitingForNodes = try Self.positiveIfSet(settings.waitingForNodes, "waitingForNodes", orZero: true)
         attemptTimeout = try Self.positive(settings.attemptTimeout, "attemptTimeout")
-        retry = try Self.retrySchedule(settings.backoff, "retry")
+        retry = try Self.retrySchedule(settings.backoff, "backoff")
         try Self.require((1...64).contains(settings.lanes), "lanes is \(settings.lanes); it must be 1 to 64")
         if let fault = settings.holderName.flatMap({ LockValue.fault(ofName: $0.text) }) { throw Self.invalid("holderName \(fault)") }
 
@@ -91,11 +91,11 @@ struct ValidatedConfiguration: Sendable {
         let connection = settings.connection
         var client = NodeClientOptions()
         client.connectTimeout = try positive(connection.timeout, "connection.timeout")
-        client.stallTimeout = try positive(connection.longestSilence, "connection.stallTimeout")
+        client.stallTimeout = try positive(connection.longestSilence, "connection.longestSilence")
         client.reconnect = try retrySchedule(connection.reconnect, "connection.reconnect")
         try require(
             (1...1_000_000).contains(connection.requestLimit),
-            "connection.inFlightLimit is \(connection.requestLimit); it must be 1 to 1,000,000")
+            "connection.requestLimit is \(connection.requestLimit); it must be 1 to 1,000,000")
         client.inFlightLimit = connection.requestLimit
         client.replacementTimeout = max(Nanoseconds(settings.attemptTimeout) / 4, .milliseconds(20))
         let isVisibleASCII = !connection.clientName.isEmpty && connection.clientName.utf8.allSatisfy(Self.visibleASCII.contains)
