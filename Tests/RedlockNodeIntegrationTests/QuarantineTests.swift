@@ -95,8 +95,8 @@ struct QuarantineTests {
     @Test("FLUSHALL ends an admission for new connections, and a user who may not read the marker is still served")
     func mark() async throws {
         try await withRedisServer { server async throws in
-            let runID = try #require(try await server.cli("INFO", "server").firstMatch(of: /run_id:(\w+)/)?.1)
-            try await server.perform("SET", "redlock.admitted", String(runID))
+            let identity = try ServerIdentity(ServerInfo(try await server.cli("INFO")), readAt: BootClock.now())
+            try await server.perform(AdmissionMark.command(admitting: identity))
             try await server.perform("ACL", "SETUSER", "locks", "on", ">pw", "~k*", "~redlock.fence:*", "+@all")
             let url = "redis://locks:pw@127.0.0.1:\(server.port)"
             try await withNode(url, options: Self.options(quarantine: .seconds(60))) { node async throws in

@@ -76,7 +76,7 @@ struct ReplicaTests {
                         try await node.waitUntilUp()
                         #expect(try await Self.grant(from: node) == .ignored)
                     }
-                    // The marker in the format of earlier versions and scripts.
+                    // A marker that names only the process, which has stayed the same.
                     try await server.perform("SET", "redlock.admitted", markers[1])
                 }
             }

@@ -96,7 +96,9 @@ struct HandshakeTests {
     @Test(
         "a server is admitted if the marker names its process; an unreadable marker counts as none",
         arguments: [
-            (RESPValue.bulk("5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2d"), true), (.bulk("5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2e"), false),
+            // This server reports no replication ID, so the second word is empty.
+            (RESPValue.bulk("5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2d  172800000"), true),
+            (.bulk("5f0c4f2a4b6d0b6f5c0e2b1a9d8c7e6f5a4b3c2e  172800000"), false),
             (.bulk(""), false), (.null, false), (.integer(1), false),
             (.error("NOPERM this user has no permissions to access one of the keys used as arguments"), false),
             (.error("WRONGTYPE Operation against a key holding the wrong kind of value"), false),

@@ -95,7 +95,7 @@ struct HiddenFieldTests {
     func hiddenOffset(offset: String?) throws {
         let hiding = try server(["second_repl_offset": offset])
         #expect(info(["second_repl_offset": offset]).hasSecondReplicationOffset && hiding.hasFormerData && !hiding.wasReplica)
-        #expect(AdmissionMark("a", of: hiding) == .admitted)
+        #expect(AdmissionMark("a 1f 172800000", of: hiding) == .admitted)
         var node = client(of: hiding)
         #expect(node.quarantineEnd(at: at(0)) == nil)
 
@@ -109,10 +109,10 @@ struct HiddenFieldTests {
         #expect(trusting.quarantineEnd(at: at(69)) != nil)
     }
 
-    @Test func `an admission that names only the process does not cover a possible promotion`() throws {
+    @Test func `an admission does not cover a possible promotion that the client has seen`() throws {
         var node = client(of: try server(["second_repl_offset": nil]))
         var promoted = try server(["second_repl_offset": nil, "master_replid": "2e"], at: 10)
-        promoted.mark = AdmissionMark("a", of: promoted)
+        promoted.mark = AdmissionMark("a 2e 172800000", of: promoted)
         node.recordHandshake(with: promoted)
         #expect(promoted.isAdmitted && node.quarantineEnd(at: at(69)) != nil)
     }

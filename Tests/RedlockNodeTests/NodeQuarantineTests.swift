@@ -251,11 +251,6 @@ struct NodeQuarantineTests {
     func marks() {
         var server = Self.server("a", at: 0)
         server.replicationID = "d"
-        // Earlier versions and scripts write only the run id. Such a marker may have come back with another server's
-        // data.
-        #expect(AdmissionMark("a", of: server) == .admitted)
-        server.hasFormerData = true
-        #expect(AdmissionMark("a", of: server) == nil)
         for mark in [AdmissionMark.admitted, .young, .watched(.seconds(60))] {
             let words = mark.command(for: server, lasting: .seconds(1))
             #expect(words.count == 5 && words[4] == "1000")
@@ -265,6 +260,6 @@ struct NodeQuarantineTests {
             other.replicationID = "e"
             #expect(AdmissionMark(words[2], of: other) == nil)
         }
-        for text in ["", " ", "a d", "a d 1 2", "aa"] { #expect(AdmissionMark(text, of: server) == nil) }
+        for text in ["", " ", "a", "a d", "a d 1 2", "aa"] { #expect(AdmissionMark(text, of: server) == nil) }
     }
 }

@@ -60,14 +60,11 @@ package enum AdmissionMark: Hashable, Sendable {
     /// Parses a stored marker. Fails if it names another process or data set, as one restored from disk does.
     init?(_ text: String, of server: ServerIdentity) {
         let words = text.utf8.split(separator: UInt8(ascii: " "), omittingEmptySubsequences: false).map(Substring.init)
-        guard words[0] == server.runID[...] else { return nil }
+        guard words.count > 2, words[0] == server.runID[...], words[1] == (server.replicationID ?? "")[...] else { return nil }
         switch words.count {
-        // The form `RUNID`, which operators' scripts write, names only the process. That proves nothing if its data
-        // came from elsewhere. A server that hides this is not quarantined as a former replica in any case.
-        case 1 where !server.hasFormerData || server.hidesPromotions: self = .admitted
-        case 3 where words[1] == (server.replicationID ?? "")[...]:
+        case 3:
             self = Self.parse(word: words[2])
-        case 4 where words[1] == (server.replicationID ?? "")[...] && words[2] == "seen":
+        case 4 where words[2] == "seen":
             guard let earlierUptime = Int64(words[3]), let uptime = server.impossibleUptime else { return nil }
             guard [earlierUptime, uptime].allSatisfy(ServerIdentity.uptimesInUnixTime.contains) else { return nil }
             self = .seen(uptime: earlierUptime)
