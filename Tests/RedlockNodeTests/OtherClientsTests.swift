@@ -90,7 +90,7 @@ import Testing
     @Test func `a name with impossible settings has no effect`() {
         let huge = Int64.max
         for fields in ["ttl\(huge);drift1;nodes1", "ttl1;drift\(huge);nodes1", "ttl1;drift1;nodes\(huge)", "ttl1;drift1;nodes0"] {
-            let list = ClientList("addr=h:1 name=x;\(fields)-a;prefixa;quarantine1 idle=0")
+            let list = ClientList("addr=h:1 name=x;db0-plain;\(fields)-a;prefixa;quarantine1 idle=0")
             #expect(list.clients.count == 1 && list.active.isEmpty, "\(fields)")
         }
     }

@@ -32,7 +32,7 @@ extension SharedSettings {
     /// What the pauses of a client with these settings are based on; nil if no client can have them. Any program can choose its
     /// connection's name, and an absurd one must neither overflow a calculation nor stop locking for years.
     package var pauseBasis: PauseBasis? {
-        let delay = failovers?.max().map { Nanoseconds.milliseconds(Int64($0)) }
+        let delay = failovers.max().map { Nanoseconds.milliseconds(Int64($0)) }
         guard (0...24 * 3_600_000).contains(maxTTL), (0...500_000).contains(drift), (1...NodeSet.capacity).contains(nodeCount),
             delay ?? .zero <= NodeEndpoint.Failover.longestDelay
         else { return nil }

@@ -29,7 +29,6 @@ package struct SettingsMismatch: Sendable, CustomStringConvertible {
         case .database:
             "another client uses another database, so the two do not exclude each other; "
                 + "if they should, correct the URL, \(SharedSettings.inAllClients)"
-        case .unexplained: "another client has other URLs, which is safe only if its hosts are aliases; compare the URLs"
         case .hosts: "another client names other hosts, which is safe if they are the same servers; run `redlock doctor`"
         }
     }

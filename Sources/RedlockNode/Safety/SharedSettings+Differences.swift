@@ -7,8 +7,6 @@ extension SharedSettings {
         package enum Kind: Comparable, Hashable, Sendable {
             /// The clients name other hosts, which may be aliases of the same servers.
             case hosts
-            /// The URLs differ, and an older client does not say in which part.
-            case unexplained
             /// The clients have no database in common, which may be meant.
             case database
             /// The clients mean the same locks, and both can hold one.
@@ -68,13 +66,10 @@ extension SharedSettings {
 
     /// Explains why two equally long lists of nodes have different hashes.
     private func urlDifferences(from others: SharedSettings, onSameServers: Bool) -> [Difference] {
-        guard let failovers, let otherFailovers = others.failovers else {
-            return [Difference("it has other hosts or another ?failover= (an older client does not say which)", .unexplained)]
-        }
         var found: [Difference] = []
         if databases != others.databases { found.append(Difference(databaseText(against: others))) }
-        if failovers != otherFailovers {
-            found.append(Difference("it has \(Self.text(ofFailovers: failovers)), not \(Self.text(ofFailovers: otherFailovers))"))
+        if failovers != others.failovers {
+            found.append(Difference("it has \(Self.text(ofFailovers: failovers)), not \(Self.text(ofFailovers: others.failovers))"))
         }
         guard found.isEmpty, !onSameServers else { return found }
         return [Difference("it knows other nodes, or the same ones by other names", .hosts)]

@@ -4,10 +4,8 @@ package import RedlockCore
 ///
 /// Each client appends them to its name in `CLIENT LIST`, where other clients and the command can compare them:
 /// `billing;db1-failover20000;ttl60000;drift10000;nodes1-9f31c2;prefix0b1c2d;quarantine1`.
-///
-/// Older clients write and read only the last five fields, and take what precedes them for the name. So those must stay as they are.
 package struct SharedSettings: Hashable, Sendable {
-    /// How many fields every version appends to its name.
+    /// How many fields the `fingerprint` has.
     private static let fieldCount = 5
     /// How many hexadecimal digits the short hashes of the node list and of the key prefix have.
     private static let digestDigits = 6
@@ -23,12 +21,12 @@ package struct SharedSettings: Hashable, Sendable {
     package let prefix: String
     /// Whether the client ignores the votes of restarted nodes.
     package let quarantines: Bool
-    /// The nodes' databases. For an older client, only the one in which it was seen.
+    /// The nodes' databases.
     let databases: Set<Int>
-    /// The sorted `failover` values of the nodes that fail over, in milliseconds. Nil for an older client.
-    let failovers: [Int]?
+    /// The sorted `failover` values of the nodes that fail over, in milliseconds.
+    let failovers: [Int]
     /// Tells apart the two kinds of clients with voters that have the same `prefix`, but not the same keys. Nil for any other
-    /// client, and for an older one.
+    /// client, and for one of version 0.2.10.
     package private(set) var voterKeys: VoterKeys?
 
     /// What follows a voter's tag in the keys of a client that announces the default prefix of a Cluster.
@@ -58,39 +56,30 @@ package struct SharedSettings: Hashable, Sendable {
         failovers = nodes.compactMap(\.failover).map { Int(($0.delay ?? .zero).wholeMilliseconds) }.sorted()
     }
 
-    /// The fields that every version announces. Two clients in which they are equal differ at most in `voterKeys`.
+    /// The last fields of the name. Two clients in which they are equal differ at most in `voterKeys`.
     package var fingerprint: String {
         "ttl\(maxTTL);drift\(drift);nodes\(nodeCount)-\(nodes);prefix\(prefix);quarantine\(quarantines ? 1 : 0)"
     }
 
-    /// Whether the client is of a version that announces only the `fingerprint`.
-    package var isOfOlderClient: Bool { failovers == nil }
-
     /// The name for `CLIENT SETNAME`: the client's own name, followed by these settings.
     package func name(behind own: String) -> String {
         func list(_ numbers: [Int]) -> String { numbers.map { "\($0)" }.joined(separator: "+") }
-        guard let failovers else { return "\(own);\(fingerprint)" }
         let kind = failovers.isEmpty ? "plain" : "failover\(list(failovers))"
         let keys = voterKeys.map { ";\($0.rawValue)" } ?? ""
         return "\(own)\(keys);db\(list(databases.sorted()))-\(kind);\(fingerprint)"
     }
 
     /// A connection's name without the settings.
-    static func ownName(in name: String) -> String { parse(name[...], database: 0)?.own ?? name }
+    static func ownName(in name: String) -> String { parse(name[...])?.own ?? name }
 
     /// Splits a connection's name into the client's own name and its settings; nil if the name has no settings.
-    ///
-    /// - Parameter database: the database that the connection has selected.
-    static func parse(_ name: Substring, database: Int) -> (own: String, settings: SharedSettings)? {
+    static func parse(_ name: Substring) -> (own: String, settings: SharedSettings)? {
         let parts = name.split(separator: ";", omittingEmptySubsequences: false)
-        guard parts.count > fieldCount else { return nil }
         var own = parts.dropLast(fieldCount)
-        let urlParts = own.count > 1 ? own.last.flatMap(parseURLParts) : nil
-        if urlParts != nil { own.removeLast() }
-        let voterKeys = urlParts != nil && own.count > 1 ? own.last.flatMap { VoterKeys(rawValue: String($0)) } : nil
+        guard own.count > 1, let urlParts = parseURLParts(own.removeLast()) else { return nil }
+        let voterKeys = own.count > 1 ? own.last.flatMap { VoterKeys(rawValue: String($0)) } : nil
         if voterKeys != nil { own.removeLast() }
-        var settings = SharedSettings(
-            fields: Array(parts.suffix(fieldCount)), databases: urlParts?.databases ?? [database], failovers: urlParts?.failovers)
+        var settings = SharedSettings(fields: Array(parts.suffix(fieldCount)), databases: urlParts.databases, failovers: urlParts.failovers)
         settings?.voterKeys = voterKeys
         return settings.map { (own: own.joined(separator: ";"), settings: $0) }
     }
@@ -109,7 +98,7 @@ package struct SharedSettings: Hashable, Sendable {
         return (databases, failovers)
     }
 
-    private init?(fields: [Substring], databases: [Int], failovers: [Int]?) {
+    private init?(fields: [Substring], databases: [Int], failovers: [Int]) {
         func field(_ index: Int, _ key: String) -> Substring {
             fields[index].hasPrefix(key) ? fields[index].dropFirst(key.count) : ""
         }

@@ -22,31 +22,29 @@ package struct ClientList: Sendable {
     ///
     /// - Parameter database: the database in which the node has its locks.
     package init(_ list: String, database: Int = 0) {
-        var found: [[ArraySlice<UInt8>]: (database: Int, idleSeconds: Int?)] = [:]
+        // For each name and host, the shortest idle time of its connections that may be locking; nil if there are none.
+        var found: [[ArraySlice<UInt8>]: Int?] = [:]
         for line in Array(list.utf8).split(whereSeparator: { $0 == UInt8(ascii: "\n") }) {
             connectionCount += 1
             guard let name = Self.field("name=", in: line), !name.isEmpty, let address = Self.field("addr=", in: line) else { continue }
             let hostEnd = address.lastIndex(of: UInt8(ascii: ":")) ?? address.endIndex
             let client = [name, address[..<hostEnd]]
-            let selected = Self.number("db=", in: line)
-            var entry = found[client] ?? (database: 0, idleSeconds: nil)
-            // A client's connections that use no keys may stay in database 0.
-            entry.database = max(entry.database, selected)
-            if selected == database, Self.field("flags=", in: line)?.contains(UInt8(ascii: "P")) != true {
-                entry.idleSeconds = min(entry.idleSeconds ?? .max, Self.number("idle=", in: line))
+            var idleSeconds = found[client, default: nil]
+            if Self.number("db=", in: line) == database, Self.field("flags=", in: line)?.contains(UInt8(ascii: "P")) != true {
+                idleSeconds = min(idleSeconds ?? .max, Self.number("idle=", in: line))
             }
-            found[client] = entry
+            found.updateValue(idleSeconds, forKey: client)
         }
-        for (key, entry) in found {
-            if key[0].reversed().starts(with: Self.refusalSuffix.utf8.reversed()), let idleSeconds = entry.idleSeconds,
+        for (key, idleSeconds) in found {
+            if key[0].reversed().starts(with: Self.refusalSuffix.utf8.reversed()), let idleSeconds,
                 .seconds(Int64(idleSeconds)) <= Self.longestUsualIdleTime
             {
                 let parts = [key[0].dropLast(Self.refusalSuffix.utf8.count), key[1]]
                 refusing.insert(parts.map { NodeFault.safe(String(decoding: $0, as: UTF8.self)) }.joined(separator: "@"))
             }
-            guard let client = ConnectedClient(name: key[0], host: key[1], database: entry.database) else { continue }
+            guard let client = ConnectedClient(name: key[0], host: key[1]) else { continue }
             clients.insert(client)
-            guard let idleSeconds = entry.idleSeconds, client.settings.databases.contains(database) else { continue }
+            guard let idleSeconds, client.settings.databases.contains(database) else { continue }
             guard let pause = client.settings.pauseBasis?.pause else { continue }
             if .seconds(Int64(idleSeconds)) <= max(pause + .seconds(1), Self.longestUsualIdleTime) { active.insert(client) }
         }

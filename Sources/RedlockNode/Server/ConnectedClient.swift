@@ -7,8 +7,8 @@ package struct ConnectedClient: Hashable, Sendable {
     /// The settings that the client announces in its connection's name.
     package let settings: SharedSettings
 
-    init?(name: ArraySlice<UInt8>, host: ArraySlice<UInt8>, database: Int) {
-        guard let parsed = SharedSettings.parse(Substring(decoding: name, as: UTF8.self), database: database) else { return nil }
+    init?(name: ArraySlice<UInt8>, host: ArraySlice<UInt8>) {
+        guard let parsed = SharedSettings.parse(Substring(decoding: name, as: UTF8.self)) else { return nil }
         self.name = NodeFault.safe(parsed.own)
         self.host = NodeFault.safe(String(decoding: host, as: UTF8.self))
         settings = parsed.settings

@@ -235,7 +235,7 @@ struct StatusReport: Report {
             switch clients.kind {
             case .conflict: "other settings than most clients, so two can hold the same lock: \(clients)"
             case .database: "another database, and so other locks: \(clients)"
-            case .hosts, .unexplained: "other URLs than most clients, which is safe only for aliases: \(clients)"
+            case .hosts: "other URLs than most clients, which is safe only for aliases: \(clients)"
             }
         }
         let details = nodes.flatMap { $0.detailLines(width: width) }

@@ -220,7 +220,7 @@ extension Diagnosis {
                 .clients, .warning, "\(outliers)",
                 "if the same locks are meant, correct the database in the URL that is wrong, \(SharedSettings.inAllClients)",
                 why: "Clients in different databases do not exclude each other.")
-        case .hosts, .unexplained:
+        case .hosts:
             Finding(
                 .clients, .warning, "\(outliers)", "compare their URLs with the other clients'; if more than an alias differs, stop them")
         }

@@ -110,6 +110,6 @@ struct ClientSettingsComparison: Sendable {
         let largest = groups.max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }?.value ?? []
         let keys: SharedSettings.VoterKeys =
             largest.count { $0.voterKeys == .prefixed } > largest.count { $0.voterKeys == .unprefixed } ? .prefixed : .unprefixed
-        return largest.first { $0.voterKeys == keys } ?? largest.first { !$0.isOfOlderClient } ?? largest.first
+        return largest.first { $0.voterKeys == keys } ?? largest.first
     }
 }

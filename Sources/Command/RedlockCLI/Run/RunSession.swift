@@ -351,7 +351,7 @@ final class RunSession: @unchecked Sendable {
                 let lease = try await session.request.takeLock(of: session.redlock, pauseWaiter: session.pauseWaiter)
                 session.lease = lease
                 // A conflict is shown despite `--quiet`, because the lock does not protect as its user believes.
-                let faults = await session.redlock.settingsFaults(from: session.request.command.quiet ? .conflict : .unexplained)
+                let faults = await session.redlock.settingsFaults(from: session.request.command.quiet ? .conflict : .database)
                 for fault in faults { RunMessages.log("warning: \(fault)") }
                 session.recorder = try await RunRecorder(beginning: session.request, in: session.redlock)
                 session.handle(.locked(isUsable: lease.isValid && lease.mustStopBy > .now))

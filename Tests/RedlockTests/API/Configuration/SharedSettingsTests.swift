@@ -31,7 +31,10 @@ import Testing
     }
 
     @Test func `names that only look like ours are no clients`() {
-        for name in ["a;b;c;d;e;f", "a;ttl;drift;nodes3;prefix;quarantine", "x;ttl1;drift1;nodes1-a;prefixa;quarantine2", ";;;;;;;;"] {
+        for name in [
+            "a;b;c;d;e;f", "a;ttl;drift;nodes3;prefix;quarantine", "x;db0-plain;ttl1;drift1;nodes1-a;prefixa;quarantine2",
+            "x;ttl1;drift1;nodes1-a;prefixa;quarantine1", "x;y;ttl1;drift1;nodes1-a;prefixa;quarantine1", ";;;;;;;;",
+        ] {
             #expect(ClientList(list((name, "a:1"))).clients.isEmpty)
         }
         #expect(ClientList("").clients.isEmpty && ClientList("\n = \n name= addr=").clients.isEmpty)
@@ -72,13 +75,6 @@ import Testing
         #expect(try mismatch(["redis://a/1?failover=5s"], settings(["redis://b/1?failover=5s"]).name(behind: "c"), database: 1) == nil)
     }
 
-    @Test func `an older client is compared by its five fields and its connections' database`() throws {
-        func name(_ url: String) throws -> String { "c;\(try settings([url]).fingerprint)" }
-        #expect(try mismatch(["redis://a/1?failover=5s"], name("redis://a/1?failover=5s"), database: 1) == nil)
-        #expect(try mismatch(["redis://a"], name("redis://a/1"), database: 1)?.kind == .database)
-        #expect(try mismatch(["redis://a"], name("redis://a?failover=5s"))?.kind == .unexplained)
-    }
-
     @Test func `with voters, no prefix differs from the default prefix of a Cluster`() throws {
         let url = "redis+cluster://a,b,c?voters=3"
         func settings(prefix: String) throws -> SharedSettings {
@@ -95,7 +91,7 @@ import Testing
         let found = try mismatch(settings(prefix: "{redlock}").name(behind: "c"))
         #expect(found?.kind == .conflict && found?.reason.hasPrefix("c@h: it has the keyPrefix {redlock}, not none") == true)
         #expect(mismatch(own.name(behind: "c")) == nil)
-        #expect(mismatch("c;db0-failover0+0+0;\(own.fingerprint)") == nil, "an older client does not say")
+        #expect(mismatch("c;db0-failover0+0+0;\(own.fingerprint)") == nil, "version 0.2.10 does not say")
     }
 
     @Test func `each setting that differs is named`() throws {
