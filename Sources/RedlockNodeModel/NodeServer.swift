@@ -157,7 +157,7 @@ package struct NodeServer {
         return node.handovers.map { waiter, fence, time in
             let channelID = waiter.member.wireForm.prefix(16)
             let leaseID = waiter.member.wireForm.suffix(16)
-            let proof = waiter.wantsProof ? " \(time.nanoseconds / 1_000) \(replicationID)" : ""
+            let proof = waiter.isShared ? "" : " \(time.nanoseconds / 1_000) \(replicationID)"
             let text = "\(leaseID) \(fence) \(waiter.token.wireForm)\(proof)"
             let parts = ["message", "\(LockKey.handoverChannelPrefix)\(channelID)", text].map { Self.bulk(Array($0.utf8)) }
             return (waiter.member.high, Self.array(parts))
@@ -224,8 +224,7 @@ package struct NodeServer {
             let request = QueuedRequest(
                 member: self.token(argv.bytes(2)), since: argv.number(3), listens: kind % 2 == 1,
                 token: token, ttl: argv.number(1), hint: argv.number(6), clamp: argv.number(7),
-                fenceTTL: argv.number(8), floor: Self.lock(ofCounter: argv.text(9)), isShared: kind == 2 || kind == 3, wantsProof: kind == 5
-            )
+                fenceTTL: argv.number(8), floor: Self.lock(ofCounter: argv.text(9)), isShared: kind == 2 || kind == 3)
             return .enqueue(key, request, insteadOf: optionalToken(argv.bytes(4)))
         case LockScripts.acquireShared: return .acquireShared(key, token: token, ttl: argv.number(1))
         case LockScripts.extendShared: return .extendShared(key, token: token, ttl: argv.number(1))

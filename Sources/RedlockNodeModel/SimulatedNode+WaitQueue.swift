@@ -9,8 +9,6 @@ package struct QueuedRequest: Hashable, Sendable {
     package var since: Int64
     /// Whether the waiter expects a handover message. If not, it polls.
     package var listens: Bool
-    /// Whether the handover message must include the node's time and replication ID.
-    package var wantsProof: Bool
     /// Whether the waiter wants a shared lock.
     package var isShared: Bool
     package var token: LockToken
@@ -29,7 +27,7 @@ package struct QueuedRequest: Hashable, Sendable {
 
     package init(
         member: LockToken, since: Int64, listens: Bool, token: LockToken, ttl: Int64, hint: Int64 = 0, clamp: Int64 = 0,
-        fenceTTL: Int64 = 0, floor: LockKey? = .floor(of: ""), isShared: Bool = false, wantsProof: Bool = false
+        fenceTTL: Int64 = 0, floor: LockKey? = .floor(of: ""), isShared: Bool = false
     ) {
         self.member = member
         self.since = since
@@ -41,7 +39,6 @@ package struct QueuedRequest: Hashable, Sendable {
         self.fenceTTL = fenceTTL
         self.floor = floor
         self.isShared = isShared
-        self.wantsProof = wantsProof
     }
 
     /// Whether this entry comes first in the queue. As in a sorted set, equal times are ordered by member.

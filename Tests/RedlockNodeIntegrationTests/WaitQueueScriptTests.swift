@@ -47,7 +47,7 @@ struct WaitQueueScriptTests {
         let script = LockScripts.enqueue.withEntryLifetime(milliseconds: lifetime)
         #expect(script != LockScripts.enqueue.source)
         let answer = try await server.cli(
-            "EVAL", script, "1", "k", waiter.token, "30000", waiter.member, waiter.since, "", listens ? "1" : "0", "\(hint)", "1000000",
+            "EVAL", script, "1", "k", waiter.token, "30000", waiter.member, waiter.since, "", listens ? "5" : "0", "\(hint)", "1000000",
             "60000")
         return try #require(Int(answer), "\(answer)")
     }
@@ -165,12 +165,12 @@ struct WaitQueueScriptTests {
             defer { withExtendedLifetime((listener, subscription)) { link.close() } }
             try await eventually("a subscriber") { try await server.cli("PUBSUB", "CHANNELS").contains("redlock.inbox:") }
 
-            func handOver(kind: String) async throws -> Handover {
+            func handOver() async throws -> Handover {
                 let token = LockToken.random().wireForm
                 let member = LockToken(high: 7, low: 9).wireForm
                 try await server.perform("SET", "k", Self.holder, "PX", "30000")
                 try await server.perform(
-                    "EVAL", LockScripts.enqueue.withEntryLifetime(), "1", "k", token, "30000", member, "1", "", kind, "0", "1", "1")
+                    "EVAL", LockScripts.enqueue.withEntryLifetime(), "1", "k", token, "30000", member, "1", "", "5", "0", "1", "1")
                 _ = try await release(Self.holder, on: server)
                 try await eventually("a message") { listener.handover?.token.wireForm == token }
                 return try #require(listener.handover)
@@ -179,17 +179,16 @@ struct WaitQueueScriptTests {
             #expect(try await node.ask(.acquire("other", .random())) == .granted())
             // A message that is delayed on a busy machine does not count by itself, so this retries.
             try await eventually("a message that counts") {
-                let proof = try await handOver(kind: "5").proof
+                let proof = try await handOver().proof
                 return try await node.onLoop { $0.confirms(proof, for: 0) }
             }
-            #expect(try await handOver(kind: "1").proof == nil, "an earlier version understands three words only")
 
             try await withRedisServer { other async throws in
                 try await server.perform("REPLICAOF", "127.0.0.1", "\(other.port)")
                 try await eventually("lost keys") { try await server.cli("EXISTS", "k") == "0" }
                 try await server.perform("REPLICAOF", "NO", "ONE")
             }
-            let later = try #require(try await handOver(kind: "5").proof)
+            let later = try #require(try await handOver().proof)
             #expect(try await node.onLoop { !$0.confirms(later, for: 0) })
         }
     }

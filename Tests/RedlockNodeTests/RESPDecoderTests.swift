@@ -157,7 +157,7 @@ struct RESPDecoderTests {
     }
 
     @Test(
-        "a handover message has a proof, or none if it is from an earlier version; one with more words is rejected",
+        "a handover message has a whole proof or none; one with more words is rejected",
         arguments: [
             ("", true, false), (" 1795000000000000 ab12", true, true), (" 1795000000000000", false, false), (" 1 a b", false, false),
         ])

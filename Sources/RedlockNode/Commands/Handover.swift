@@ -8,8 +8,8 @@ package struct Handover: Hashable, Sendable {
     package let token: LockToken
     /// The proposed fencing token, or 0 without fencing.
     package let fence: UInt64
-    /// What lets the handover count as a vote without another request. Nil for shared locks, and for a message of only
-    /// three words.
+    /// What lets the handover count as a vote without another request. Nil for shared locks, and if the node could not read
+    /// its replication ID.
     package let proof: Proof?
 
     /// The node's state at a handover, with which the client rules out a clock step and a spell as a replica.

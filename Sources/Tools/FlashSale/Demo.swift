@@ -12,11 +12,6 @@ struct Demo: AsyncParsableCommand {
             with 2 if the demo itself failed.
             """)
 
-    // Accepted for compatibility, and ignored: the demo starts its own servers.
-    @Option(help: .hidden) var cluster: String?
-    @Option(help: .hidden) var dir: String?
-    @Option(help: .hidden) var shop: String?
-
     func run() async throws {
         let isRight: Bool
         do { isRight = try await Conductor().run() } catch {

@@ -40,7 +40,7 @@ extension NodeCommand {
         case .releaseShared(let key, let token, let member, let rest):
             return eval(LockScripts.releaseShared, key, false, [token.wireForm, member?.wireForm ?? ""] + (rest.map { ["\($0)"] } ?? []))
         case .enqueue(let key, let request, let old):
-            let kind = (request.listens ? 1 : 0) + (request.isShared ? 2 : 0)
+            let kind = request.isShared ? (request.listens ? 3 : 2) : (request.listens ? 5 : 0)
             let fence = ["\(request.hint)", "\(request.clamp)", "\(request.fenceTTL)", request.floor?.fenceName].compactMap(\.self)
             return eval(
                 LockScripts.enqueue, key, false,
