@@ -1,5 +1,5 @@
-# Tests the alerts and their annotations in two cases: series without a `client` label, which older library versions report,
-# and deployments that differ only in their `namespace`. AlertRulesTests runs this file with `promtool test rules`.
+# Tests the alerts and their annotations for series without a `namespace`,
+# and for deployments that differ only in their `namespace`. AlertRulesTests runs this file with `promtool test rules`.
 # The incidents for a single deployment with multiple clients are in AlertRulesTests itself.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
@@ -7,59 +7,59 @@ tests:
   - name: every node is down, and nobody asks for a lock
     interval: 1m
     input_series:
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="1"}', values: '1 0+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="2"}', values: '1 0+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="3"}', values: '1 0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="1"}', values: '0+0x11'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="2"}', values: '0+0x11'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="3"}', values: '0+0x11'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="1"}', values: '1 0+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="2"}', values: '1 0+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="3"}', values: '1 0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="1"}', values: '0+0x11'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="2"}', values: '0+0x11'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="3"}', values: '0+0x11'}
     alert_rule_test:
       - {eval_time: 0m, alertname: RedlockNoQuorum}
       - eval_time: 8m
         alertname: RedlockNoQuorum
         exp_alerts:
-          - exp_labels: {job: shop, severity: page}
+          - exp_labels: {job: shop, client: api, severity: page}
             exp_annotations:
-              summary: shop could take no locks, because too few nodes can vote
+              summary: shop/api could take no locks, because too few nodes can vote
               description: Run `redlock status`. See "Nobody can lock" in the runbook.
       - {eval_time: 8m, alertname: RedlockNoSpareNode}
 
   - name: one of three nodes is quarantined for long, and another process has shut its client down
     interval: 1m
     input_series:
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="1"}', values: '1+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="2"}', values: '2+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="3"}', values: '1+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="1"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="2"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="3"}', values: '60+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="b", node="1"}', values: '0+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="b", node="2"}', values: '0+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="b", node="3"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="b", node="1"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="b", node="2"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="b", node="3"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="1"}', values: '1+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="2"}', values: '2+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="3"}', values: '1+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="1"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="2"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="3"}', values: '60+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="b", client="api", node="1"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="b", client="api", node="2"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="b", client="api", node="3"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="b", client="api", node="1"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="b", client="api", node="2"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="b", client="api", node="3"}', values: '0+0x10'}
     alert_rule_test:
       - {eval_time: 8m, alertname: RedlockNoQuorum}
       - eval_time: 8m
         alertname: RedlockNoSpareNode
         exp_alerts:
-          - exp_labels: {job: shop, severity: ticket}
+          - exp_labels: {job: shop, client: api, severity: ticket}
             exp_annotations:
-              summary: if one more node fails, shop can take no locks
+              summary: if one more node fails, shop/api can take no locks
               description: Run `redlock doctor`, and repair the missing nodes today.
 
   - name: all three nodes vote, and another service has only one node
     interval: 1m
     input_series:
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="1"}', values: '1+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="2"}', values: '1+0x10'}
-      - {series: 'redlock_node_connections{job="shop", instance="a", node="3"}', values: '1+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="1"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="2"}', values: '0+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="shop", instance="a", node="3"}', values: '0+0x10'}
-      - {series: 'redlock_node_connections{job="toy", instance="a", node="1"}', values: '1+0x10'}
-      - {series: 'redlock_node_quarantine_seconds{job="toy", instance="a", node="1"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="1"}', values: '1+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="2"}', values: '1+0x10'}
+      - {series: 'redlock_client_node_connections{job="shop", instance="a", client="api", node="3"}', values: '1+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="1"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="2"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="shop", instance="a", client="api", node="3"}', values: '0+0x10'}
+      - {series: 'redlock_client_node_connections{job="toy", instance="a", client="api", node="1"}', values: '1+0x10'}
+      - {series: 'redlock_client_node_quarantine_seconds{job="toy", instance="a", client="api", node="1"}', values: '0+0x10'}
     alert_rule_test:
       - {eval_time: 8m, alertname: RedlockNoQuorum}
       - {eval_time: 8m, alertname: RedlockNoSpareNode}
@@ -67,43 +67,43 @@ tests:
   - name: a nightly job is dead beside a living five-minute job and a retired one
     interval: 1m
     input_series:
-      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", name="nightly"}', values: '0+0x1900'}
-      - {series: 'redlock_job_period_seconds{job="shop", instance="a", name="nightly"}', values: '86400+0x1900'}
-      - {series: 'redlock_job_overdue{job="shop", instance="a", name="nightly", cause="cooldown"}', values: '0+0x1445 1+0x454'}
-      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", name="sweep"}', values: '0+60x1900'}
-      - {series: 'redlock_job_period_seconds{job="shop", instance="a", name="sweep"}', values: '300+0x1900'}
-      - {series: 'redlock_job_overdue{job="shop", instance="a", name="sweep", cause="cooldown"}', values: '0+0x1900'}
-      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", name="retired"}', values: '0+0x1900'}
-      - {series: 'redlock_job_period_seconds{job="shop", instance="a", name="retired"}', values: '0+0x1900'}
+      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", client="api", name="nightly"}', values: '0+0x1900'}
+      - {series: 'redlock_job_period_seconds{job="shop", instance="a", client="api", name="nightly"}', values: '86400+0x1900'}
+      - {series: 'redlock_job_overdue{job="shop", instance="a", client="api", name="nightly", cause="cooldown"}', values: '0+0x1445 1+0x454'}
+      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", client="api", name="sweep"}', values: '0+60x1900'}
+      - {series: 'redlock_job_period_seconds{job="shop", instance="a", client="api", name="sweep"}', values: '300+0x1900'}
+      - {series: 'redlock_job_overdue{job="shop", instance="a", client="api", name="sweep", cause="cooldown"}', values: '0+0x1900'}
+      - {series: 'redlock_job_last_success_timestamp_seconds{job="shop", instance="a", client="api", name="retired"}', values: '0+0x1900'}
+      - {series: 'redlock_job_period_seconds{job="shop", instance="a", client="api", name="retired"}', values: '0+0x1900'}
     alert_rule_test:
       - {eval_time: 24h, alertname: RedlockJobOverdue}
       - {eval_time: 29h, alertname: RedlockJobStale}
       - eval_time: 25h
         alertname: RedlockJobOverdue
         exp_alerts:
-          - exp_labels: {job: shop, name: nightly, cause: cooldown, severity: ticket}
+          - exp_labels: {job: shop, client: api, name: nightly, cause: cooldown, severity: ticket}
             exp_annotations:
-              summary: the periodic job nightly of shop is overdue (cooldown)
+              summary: the periodic job nightly of shop/api is overdue (cooldown)
               description: Run `redlock jobs`. The service's log explains what is blocking the job.
       - eval_time: 31h
         alertname: RedlockJobStale
         exp_alerts:
-          - exp_labels: {job: shop, name: nightly, severity: ticket}
+          - exp_labels: {job: shop, client: api, name: nightly, severity: ticket}
             exp_annotations:
-              summary: the periodic job nightly of shop has not succeeded for more than a period
+              summary: the periodic job nightly of shop/api has not succeeded for more than a period
               description: Run `redlock jobs`. Check the service's log for the errors from the job's failed runs.
 
   - name: the periods that a new process has found missed are reported for an hour
     interval: 1m
     input_series:
-      - {series: 'redlock_job_missed_periods_total{job="shop", instance="a"}', values: '3+0x70'}
+      - {series: 'redlock_job_missed_periods_total{job="shop", instance="a", client="api"}', values: '3+0x70'}
     alert_rule_test:
       - eval_time: 55m
         alertname: RedlockJobMissed
         exp_alerts:
-          - exp_labels: {job: shop, severity: ticket}
+          - exp_labels: {job: shop, client: api, severity: ticket}
             exp_annotations:
-              summary: a periodic job of shop had a period without a completed run
+              summary: a periodic job of shop/api had a period without a completed run
               description: Check the service's log for the job's name and the errors from its failed runs.
       - {eval_time: 65m, alertname: RedlockJobMissed}
 
@@ -144,11 +144,12 @@ tests:
               summary: pods/shop in prod cannot take locks, because too few nodes can vote
               description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
-  - name: production reports no client and reaches no node, and staging is healthy
+  - name: production reaches no node, and staging is healthy
     interval: 1m
     input_series:
-      - {series: 'redlock_node_connections{namespace="prod", job="pods", instance="a", node="1"}', values: '0x15'}
-      - {series: 'redlock_node_quarantine_seconds{namespace="prod", job="pods", instance="a", node="1"}', values: '0x15'}
+      - {series: 'redlock_clients{namespace="prod", job="pods", instance="a", client="shop"}', values: '1x15'}
+      - {series: 'redlock_client_node_connections{namespace="prod", job="pods", instance="a", client="shop", node="1"}', values: '0x15'}
+      - {series: 'redlock_client_node_quarantine_seconds{namespace="prod", job="pods", instance="a", client="shop", node="1"}', values: '0x15'}
       - {series: 'redlock_client_node_connections{namespace="staging", job="pods", instance="a", client="shop", node="1"}', values: '1x15'}
       - {series: 'redlock_client_node_quarantine_seconds{namespace="staging", job="pods", instance="a", client="shop", node="1"}', values: '0x15'}
     promql_expr_test:
@@ -156,6 +157,7 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="RedlockNoQuorum", namespace="prod"}', value: 1}
+          - {labels: '{alertname="RedlockNodeDown", namespace="prod"}', value: 1}
 
   - name: production loses leases and misses its job, and staging is healthy and far busier
     interval: 1m

@@ -5,13 +5,6 @@
 groups:
   - name: redlock
     rules:
-      # The state of each node, per client. Older library versions report it only per process, so fall back to that.
-      - record: redlock:connections
-        expr: redlock_client_node_connections or on (namespace, job, instance) redlock_node_connections
-
-      - record: redlock:quarantine_seconds
-        expr: redlock_client_node_quarantine_seconds or on (namespace, job, instance) redlock_node_quarantine_seconds
-
       - alert: RedlockCannotLock
         expr: >-
           sum by (namespace, job, client) (increase(redlock_acquire_duration_seconds_count{outcome="unreachable"}[2m])) > 0
@@ -20,51 +13,55 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot take locks, because too few nodes can vote"
+          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot take locks, because too few nodes can vote"
           description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
       - alert: RedlockNoQuorum
         # Fires when no process of the service sees a majority of voting nodes, even if nobody is acquiring locks.
         expr: >-
           max by (namespace, job, client) (
-            2 * sum by (namespace, job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
-            - count by (namespace, job, client, instance) (redlock:connections)
+            2 * sum by (namespace, job, client, instance) (
+              (redlock_client_node_connections > bool 0) * (redlock_client_node_quarantine_seconds == bool 0)
+            )
+            - count by (namespace, job, client, instance) (redlock_client_node_connections)
           ) <= 0
           unless max by (namespace, job, client) (redlock_clients) == 0
         for: 3m
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} could take no locks, because too few nodes can vote"
+          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} could take no locks, because too few nodes can vote"
           description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
       - alert: RedlockNoSpareNode
         # Fires when there are at least three nodes, and only a bare majority of them can vote.
         expr: >-
           count by (namespace, job, client) (
-            2 * sum by (namespace, job, client, instance) ((redlock:connections > bool 0) * (redlock:quarantine_seconds == bool 0))
-            - count by (namespace, job, client, instance) (redlock:connections) > 0 < 3
-            and count by (namespace, job, client, instance) (redlock:connections) > 2
+            2 * sum by (namespace, job, client, instance) (
+              (redlock_client_node_connections > bool 0) * (redlock_client_node_quarantine_seconds == bool 0)
+            )
+            - count by (namespace, job, client, instance) (redlock_client_node_connections) > 0 < 3
+            and count by (namespace, job, client, instance) (redlock_client_node_connections) > 2
           ) > 0
         for: 3m
         labels:
           severity: ticket
         annotations:
-          summary: "if one more node fails, {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} can take no locks"
+          summary: "if one more node fails, {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} can take no locks"
           description: Run `redlock doctor`, and repair the missing nodes today.
 
       - alert: RedlockNodeDown
         # To open one ticket per node, this rule doesn't group by `job`. Because of `min`, one affected process is enough to fire it.
-        # A client that was shut down also has no connections, so the rule checks `redlock_clients`, which older versions lack.
+        # A client that was shut down also has no connections, so the rule checks `redlock_clients`.
         expr: >-
           min by (namespace, client, node) (
-            redlock:connections and on (namespace, job, client, instance) (redlock_clients > 0 or redlock:connections > 0)
+            redlock_client_node_connections and on (namespace, job, client, instance) redlock_clients > 0
           ) == 0
         for: 2m
         labels:
           severity: ticket
         annotations:
-          summary: "a client{{ with $labels.client }} named {{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot use the node {{ $labels.node }}"
+          summary: "a client named {{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot use the node {{ $labels.node }}"
           description: Run `redlock doctor`. Locking works as long as more than half of the nodes can vote.
 
       - alert: RedlockNodeKeepsPausing
@@ -72,14 +69,14 @@ groups:
         # or if a node keeps losing keys between its pauses. Like RedlockNodeDown, it opens one ticket per node.
         expr: >-
           group by (namespace, client, node) (
-            min_over_time(redlock:quarantine_seconds[10m]) > 0
-            and redlock:quarantine_seconds > (redlock:quarantine_seconds offset 10m > 0) - 480
+            min_over_time(redlock_client_node_quarantine_seconds[10m]) > 0
+            and redlock_client_node_quarantine_seconds > (redlock_client_node_quarantine_seconds offset 10m > 0) - 480
             or increase(redlock_node_pauses_total{cause=~"eviction|flush|statistics_reset"}[30m]) > 3.5
           )
         labels:
           severity: ticket
         annotations:
-          summary: "the node {{ $labels.node }} keeps pausing for a client{{ with $labels.client }} named {{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }}"
+          summary: "the node {{ $labels.node }} keeps pausing for a client named {{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }}"
           description: Run `redlock status`. See "A node has evicted keys or was flushed" in the runbook.
 
       - alert: RedlockLeasesLost
@@ -90,7 +87,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "{{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} lost locks while it worked ({{ $labels.reason }})"
+          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} lost locks while it worked ({{ $labels.reason }})"
           description: See "A lock was lost in the middle of a job" in the runbook.
 
       - alert: RedlockExtensionsFail
@@ -101,7 +98,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "more than a tenth of the extensions of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} fail"
+          summary: "more than a tenth of the extensions of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} fail"
           description: The leases are still valid. Look for slow or unavailable nodes before any lease is lost.
 
       - alert: RedlockFencingClockWrong
@@ -112,7 +109,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "many locks of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} need a second round for their fencing token"
+          summary: "many locks of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} need a second round for their fencing token"
           description: A client's clock is probably wrong. Locks remain safe, but take longer to acquire.
 
       - alert: RedlockJobMissed
@@ -125,7 +122,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "a periodic job of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} had a period without a completed run"
+          summary: "a periodic job of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} had a period without a completed run"
           description: Check the service's log for the job's name and the errors from its failed runs.
 
       - alert: RedlockJobOverdue
@@ -134,7 +131,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} is overdue ({{ $labels.cause }})"
+          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} is overdue ({{ $labels.cause }})"
           description: Run `redlock jobs`. The service's log explains what is blocking the job.
 
       - alert: RedlockJobStale
@@ -145,5 +142,5 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}{{ with $labels.client }}/{{ . }}{{ end }}{{ with $labels.namespace }} in {{ . }}{{ end }} has not succeeded for more than a period"
+          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} has not succeeded for more than a period"
           description: Run `redlock jobs`. Check the service's log for the errors from the job's failed runs.

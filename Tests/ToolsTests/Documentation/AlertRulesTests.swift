@@ -129,7 +129,7 @@ import Testing
         _ = try await Program("promtool").run(["test", "rules", file.path], seconds: 600)
     }
 
-    @Test(.long) func `the alerts also fire for series without a client`() async throws {
+    @Test(.long) func `the alerts have the right annotations, and tell namespaces apart`() async throws {
         _ = try await Program("promtool").run(["test", "rules", "\(Self.folder)/alerts-test.yml"], seconds: 600)
     }
 }
