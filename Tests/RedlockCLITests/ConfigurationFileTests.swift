@@ -311,7 +311,9 @@ struct ConfigurationFileTests {
         #expect(try await used(config + ["--node", "\(node)/9", "--prefix", "option:"], [:]) == ["\(node)/9", "option:job\r"])
     }
 
-    @Test("a missing file and an endless file are rejected", arguments: [("/none.yaml", "No such file"), ("/dev/zero", "than 1 MiB")])
+    @Test(
+        "a missing file, a folder and an endless file are rejected",
+        arguments: [("/none.yaml", "No such file"), ("/", "Is a directory"), ("/dev/zero", "than 1 MiB")])
     func unreadable(path: String, hint: String) {
         var settings = Settings()
         let error = #expect(throws: ValidationError.self) { try ConfigurationReader(path: path, environment: [:]).read(into: &settings) }

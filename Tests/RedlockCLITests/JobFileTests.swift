@@ -49,9 +49,10 @@ struct JobFileTests {
     @Test func `each fault is named`() {
         let tooMany = Array(repeating: #"{"job":"a"}"#, count: JobFile.jobLimit + 1).joined(separator: ",")
         let cases = [
-            ("\u{FEFF}\r\n", "is empty"), (String(sample.prefix(200)), "cut short"), (sample + sample, "not valid JSON"),
+            ("", "is empty"), ("\u{FEFF}\r\n", "not valid JSON"), (String(sample.prefix(200)), "cut short"),
+            (sample + sample, "not valid JSON"),
             (#"{"jobs": [], "verdict": "ok"}"#, "not written by"),
-            ("redlock.job 900 1 completed 0\tredlock.job:a\n", "save_jobs; use `redlock jobs --export`"),
+            (#"{"format": "other", "version": 1}"#, "not written by"), ("nodes: []\n", "not written by"),
             (sample.replacing(#""version" : 1"#, with: #""version" : 2"#), "version 2"),
             (sample.replacing("1 completed 0", with: "1 done 0"), "of purge is not valid"),
             (sample.replacing(#""purge""#, with: #""backup""#), "backup twice"),

@@ -74,7 +74,7 @@ enum JobFile {
     static func jobs(in data: Data, prefix: String) throws(Fault) -> [StoredJob] {
         guard data.count <= byteLimit else { throw .tooLarge }
         guard !hasTooManyValues(data) else { throw Fault(text: "has more values than any file of `redlock jobs --export`") }
-        guard let header = try? JSONDecoder().decode(Header.self, from: data), header.format == format else { throw fault(ofUnknown: data) }
+        let header = try header(of: data)
         guard header.version == version else {
             throw Fault(text: "has version \(header.version) of the format; import it with the redlock that wrote it, or a later one")
         }
@@ -122,18 +122,19 @@ enum JobFile {
         return job
     }
 
-    /// Tells from its beginning what a file is instead of an export. Its text is never quoted, because it may have secrets.
-    private static func fault(ofUnknown data: Data) -> Fault {
-        // Without white space, zeros and byte order marks, all encodings look alike.
-        let start = String(decoding: data.prefix(4_096).filter { (0x21...0x7E).contains($0) }, as: UTF8.self)
-        if start.isEmpty { return Fault(text: "is empty; export the jobs again") }
-        if start.contains(format) { return damage("it is cut short, or is not valid JSON") }
-        if start.hasPrefix("redlock.job") || start.hasPrefix("redlock.cooldown") {
-            return Fault(
-                text: "was written by the shell function save_jobs; use `redlock jobs --export` on the old nodes instead. If those are "
-                    + "gone, load the file into a spare server with your load_jobs, and export from there")
+    /// The decoder's error is never quoted, because it may repeat a secret from a file that isn't an export.
+    private static func header(of data: Data) throws(Fault) -> Header {
+        guard !data.isEmpty else { throw Fault(text: "is empty; export the jobs again") }
+        var header: Header?
+        do {
+            header = try JSONDecoder().decode(Header.self, from: data)
+        } catch DecodingError.dataCorrupted {
+            throw Fault(text: "is not valid JSON, so it is cut short or was not written by `redlock jobs --export`; export the jobs again")
+        } catch {
+            header = nil
         }
-        return Fault(text: "was not written by `redlock jobs --export`")
+        guard let header, header.format == format else { throw Fault(text: "was not written by `redlock jobs --export`") }
+        return header
     }
 
     private static func damage(_ detail: String) -> Fault { Fault(text: "is damaged: \(detail); export the jobs again") }
@@ -144,18 +145,11 @@ enum JobFile {
 
     /// Reads a file or a stream, but no further than is needed to see that it is too large.
     static func read(from path: String) throws(Fault) -> Data {
-        let descriptor = path == standardStream ? STDIN_FILENO : open(path, O_RDONLY)
-        guard descriptor >= 0 else { throw systemFault("read") }
-        defer { if path != standardStream { close(descriptor) } }
-        var data = Data()
-        var buffer = [UInt8](repeating: 0, count: 1 << 16)
-        while data.count <= byteLimit {
-            let count = buffer.withUnsafeMutableBytes { Foundation.read(descriptor, $0.baseAddress, $0.count) }
-            if count == 0 { break }
-            guard count > 0 || errno == EINTR else { throw systemFault("read") }
-            data.append(buffer, count: max(count, 0))
+        do {
+            return try path == standardStream ? InputFile.read(.standardInput, limit: byteLimit) : InputFile.read(path, limit: byteLimit)
+        } catch {
+            throw systemFault("read", code: error.code)
         }
-        return data
     }
 
     /// Replaces a file in one step, so that a failure leaves it as it was. The file keeps its mode.
@@ -197,8 +191,7 @@ enum JobFile {
 
     private static func write(_ text: String, toDescriptor descriptor: Int32) throws(Fault) {
         do { try FileHandle(fileDescriptor: descriptor).write(contentsOf: Data(text.utf8)) } catch {
-            let cause = (error as? CocoaError)?.underlying.map { ($0 as NSError).code }
-            throw systemFault("written", code: cause.map { Int32(clamping: $0) } ?? EIO)
+            throw systemFault("written", code: error.systemCode)
         }
     }
 

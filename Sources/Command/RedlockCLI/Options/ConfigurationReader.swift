@@ -173,24 +173,17 @@ struct ConfigurationReader {
 
     private static let byteLimit = 1 << 20
 
-    /// Reads a text file of at most 1 MiB. The limit matters because the path may name an endless device.
     private static func contents(of path: String) throws -> String {
         let shownPath = Escaping.path(path, or: "the configuration file")
-        func unreadable() -> ValidationError {
-            ValidationError(
-                "\(shownPath) cannot be read: \(String(cString: strerror(errno))); check the path and its permissions")
+        let data: Data
+        do { data = try InputFile.read(path, limit: byteLimit) } catch {
+            throw ValidationError(
+                "\(shownPath) cannot be read: \(String(cString: strerror(error.code))); check the path and its permissions")
         }
-        guard let file = fopen(path, "r") else { throw unreadable() }
-        defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: byteLimit + 1)
-        let count = fread(&bytes, 1, bytes.count, file)
-        guard ferror(file) == 0 else { throw unreadable() }
-        try require(count <= byteLimit, "\(shownPath) is larger than 1 MiB; is it the right file?")
+        try require(data.count <= byteLimit, "\(shownPath) is larger than 1 MiB; is it the right file?")
         // Windows tools save UTF-16, or UTF-8 with a byte order mark.
-        let isUTF16 = [[0xFF, 0xFE], [0xFE, 0xFF]].contains(Array(bytes[..<min(count, 2)]))
-        let text =
-            isUTF16
-            ? String(bytes: bytes[..<count], encoding: .utf16) : String(validating: bytes[..<count], as: UTF8.self)
+        let isUTF16 = data.starts(with: [0xFF, 0xFE]) || data.starts(with: [0xFE, 0xFF])
+        let text = isUTF16 ? String(data: data, encoding: .utf16) : String(validating: data, as: UTF8.self)
         guard let text else {
             throw ValidationError("\(shownPath) is not UTF-8; save it as UTF-8, or check that it is the right file")
         }
