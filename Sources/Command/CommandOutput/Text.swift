@@ -10,17 +10,12 @@ extension Duration {
 
     /// The duration in at most two units: `450ms`, `8.1s`, `2m 5s`, `3h 12m`, `12d 3h`.
     package var text: String {
-        func pair(_ large: Int64, _ small: Int64, _ units: (String, String)) -> String {
-            "\(large)\(units.0)" + (small == 0 ? "" : " \(small)\(units.1)")
-        }
         let seconds = milliseconds / 1000
         let tenths = milliseconds % 1000 / 100
         return switch seconds {
         case ..<1: milliseconds == 0 ? "0s" : "\(milliseconds)ms"
         case ..<60: tenths == 0 ? "\(seconds)s" : "\(seconds).\(tenths)s"
-        case ..<3600: pair(seconds / 60, seconds % 60, ("m", "s"))
-        case ..<86_400: pair(seconds / 3600, seconds % 3600 / 60, ("h", "m"))
-        default: pair(seconds / 86_400, seconds % 86_400 / 3600, ("d", "h"))
+        default: TimeText.inTwoUnits(seconds: seconds, names: ["d", "h", "m", "s"])
         }
     }
 

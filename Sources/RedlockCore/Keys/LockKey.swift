@@ -47,7 +47,7 @@ package struct LockKey: Sendable {
     package init(_ name: String) {
         self.name = name
         var name = name
-        hash = name.withUTF8 { bytes in bytes.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 } }
+        hash = name.withUTF8(fnv1a)
     }
 
     /// The name whose fencing counter is the floor of all locks with this key prefix (Protocol.md#the-floor). As a counter, the

@@ -23,9 +23,7 @@ package struct LockValue: Hashable, Sendable {
     }
 
     /// An FNV-1a hash that distinguishes the values of different holders. It is never 0, which stands for "no key".
-    package static func hash(_ value: [UInt8]) -> UInt64 {
-        value.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 } | 1
-    }
+    package static func hash(_ value: [UInt8]) -> UInt64 { value.withUnsafeBufferPointer(fnv1a) | 1 }
 
     private static let separator = UInt8(ascii: " ")
 

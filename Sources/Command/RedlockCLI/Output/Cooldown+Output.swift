@@ -1,5 +1,6 @@
 import CommandOutput
 import Foundation
+import Redlock
 import RedlockCore
 
 extension Cooldown {
