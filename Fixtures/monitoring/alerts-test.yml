@@ -20,7 +20,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: shop, client: api, severity: page}
             exp_annotations:
-              summary: shop/api could take no locks, because too few nodes can vote
+              summary: shop/api could not acquire locks, because too few nodes can vote
               description: Run `redlock status`. See "Nobody can lock" in the runbook.
       - {eval_time: 8m, alertname: RedlockNoSpareNode}
 
@@ -46,7 +46,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: shop, client: api, severity: ticket}
             exp_annotations:
-              summary: if one more node fails, shop/api can take no locks
+              summary: if one more node fails, shop/api cannot acquire locks
               description: Run `redlock doctor`, and repair the missing nodes today.
 
   - name: all three nodes vote, and another service has only one node
@@ -83,14 +83,14 @@ tests:
         exp_alerts:
           - exp_labels: {job: shop, client: api, name: nightly, cause: cooldown, severity: ticket}
             exp_annotations:
-              summary: the periodic job nightly of shop/api is overdue (cooldown)
+              summary: the scheduled job nightly of shop/api is overdue (cooldown)
               description: Run `redlock jobs`. The service's log explains what is blocking the job.
       - eval_time: 31h
         alertname: RedlockJobStale
         exp_alerts:
           - exp_labels: {job: shop, client: api, name: nightly, severity: ticket}
             exp_annotations:
-              summary: the periodic job nightly of shop/api has not succeeded for more than a period
+              summary: the scheduled job nightly of shop/api has not succeeded for more than a period
               description: Run `redlock jobs`. Check the service's log for the errors from the job's failed runs.
 
   - name: the periods that a new process has found missed are reported for an hour
@@ -103,7 +103,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: shop, client: api, severity: ticket}
             exp_annotations:
-              summary: a periodic job of shop/api had a period without a completed run
+              summary: a scheduled job of shop/api had a period without a completed run
               description: Check the service's log for the job's name and the errors from its failed runs.
       - {eval_time: 65m, alertname: RedlockJobMissed}
 
@@ -141,7 +141,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: prod, job: pods, client: shop, severity: page}
             exp_annotations:
-              summary: pods/shop in prod cannot take locks, because too few nodes can vote
+              summary: pods/shop in prod cannot acquire locks, because too few nodes can vote
               description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
   - name: production reaches no node, and staging is healthy

@@ -13,7 +13,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot take locks, because too few nodes can vote"
+          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot acquire locks, because too few nodes can vote"
           description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
       - alert: RedlockNoQuorum
@@ -30,7 +30,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} could take no locks, because too few nodes can vote"
+          summary: "{{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} could not acquire locks, because too few nodes can vote"
           description: Run `redlock status`. See "Nobody can lock" in the runbook.
 
       - alert: RedlockNoSpareNode
@@ -47,7 +47,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "if one more node fails, {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} can take no locks"
+          summary: "if one more node fails, {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} cannot acquire locks"
           description: Run `redlock doctor`, and repair the missing nodes today.
 
       - alert: RedlockNodeDown
@@ -98,7 +98,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "more than a tenth of the extensions of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} fail"
+          summary: "more than 10% of the renewals of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} fail"
           description: The leases are still valid. Look for slow or unavailable nodes before any lease is lost.
 
       - alert: RedlockFencingClockWrong
@@ -122,7 +122,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "a periodic job of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} had a period without a completed run"
+          summary: "a scheduled job of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} had a period without a completed run"
           description: Check the service's log for the job's name and the errors from its failed runs.
 
       - alert: RedlockJobOverdue
@@ -131,7 +131,7 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} is overdue ({{ $labels.cause }})"
+          summary: "the scheduled job {{ $labels.name }} of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} is overdue ({{ $labels.cause }})"
           description: Run `redlock jobs`. The service's log explains what is blocking the job.
 
       - alert: RedlockJobStale
@@ -142,5 +142,5 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: "the periodic job {{ $labels.name }} of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} has not succeeded for more than a period"
+          summary: "the scheduled job {{ $labels.name }} of {{ $labels.job }}/{{ $labels.client }}{{ with $labels.namespace }} in {{ . }}{{ end }} has not succeeded for more than a period"
           description: Run `redlock jobs`. Check the service's log for the errors from the job's failed runs.
