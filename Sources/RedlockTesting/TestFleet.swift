@@ -172,7 +172,7 @@ public final class TestFleet: Sendable {
         guard let node = await node(number) else { throw noSuchNode(number) }
         await settle()
         guard await node.run({ $0.isUp && !$0.isFrozen }) else {
-            throw TestFleetError(description: "node \(number) is killed or frozen, so it cannot hand its role over; call failOver(node:)")
+            throw TestFleetError(description: "node \(number) is killed or paused, so it cannot hand its role over; call failOver(node:)")
         }
         await node.run { $0.handOver() }
         await settle()

@@ -42,7 +42,7 @@ struct TestFleetError: LocalizedError, CustomStringConvertible {
             description: """
                 a task has run for \(Nanoseconds(limit)) without waiting for time to pass, and the clock shows \
                 \(Nanoseconds(clock).wholeMilliseconds) ms. Virtual time moves only while all tasks wait, so a loop around a fake that \
-                returns at once never ends. Let the loop or the fake sleep on fleet.clock.
+                returns immediately never ends. Let the loop or the fake sleep on fleet.clock.
                 """)
     }
 }

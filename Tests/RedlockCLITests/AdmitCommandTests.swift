@@ -42,14 +42,14 @@ extension EndToEnd {
                 // Without signs of earlier locks, no confirmation is needed.
                 for server in fleet.servers { try await server.perform("DEL", "redlock.admitted") }
                 let admitted = try await program("admit")
-                #expect(admitted.status == 0 && admitted.output.contains("locks can be taken") && admitted.errors.isEmpty, "\(admitted)")
+                #expect(admitted.status == 0 && admitted.output.contains("locks can be acquired") && admitted.errors.isEmpty, "\(admitted)")
                 #expect(try await program("run", "x", "--try", "--", "true").status == 0)
 
                 await fleet[2].kill()
                 let silent = try await program("admit", "--yes")
                 #expect(
                     silent.status == 69 && silent.errors.contains("\(fleet.urls[2]) was not admitted: it cannot be reached"), "\(silent)")
-                #expect(silent.output.contains("locks can be taken"), "\(silent)")
+                #expect(silent.output.contains("locks can be acquired"), "\(silent)")
                 let stranger = try await program("admit", LoopbackServer.refusing.replacing("://", with: "://user:s3cret@"))
                 #expect(
                     stranger.status == 64 && !stranger.errors.contains("s3cret") && stranger.errors.contains(fleet.urls[0]), "\(stranger)")
@@ -131,7 +131,7 @@ extension EndToEnd {
             try await withRedisFleet(3) { fleet in
                 try await fleet[2].perform("ACL", "SETUSER", "default", "-get")
                 let result = try await Program(nodes: fleet.urls)("admit", "--yes")
-                #expect(result.status == 69 && result.output.contains("locks can be taken"), "\(result)")
+                #expect(result.status == 69 && result.output.contains("locks can be acquired"), "\(result)")
                 #expect(result.errors.contains("\(fleet.urls[2]) still does not vote: it restarted since"), "\(result)")
             }
         }

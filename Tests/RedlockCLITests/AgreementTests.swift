@@ -37,7 +37,7 @@ extension EndToEnd {
             Situation(testDescription: "password", reason: "requires a password", command: "CONFIG SET requirepass secret"),
             Situation(testDescription: "wrong database", reason: "has no database 20", path: "/20"),
             Situation(testDescription: "flushed", reason: "paused", command: "FLUSHALL"),
-            Situation(testDescription: "paused writes", reason: "did not answer", command: "CLIENT PAUSE 600000 WRITE", variables: hasty),
+            Situation(testDescription: "paused writes", reason: "did not respond", command: "CLIENT PAUSE 600000 WRITE", variables: hasty),
             Situation(testDescription: "Cluster", reason: "Cluster", config: ["cluster-enabled yes"]),
             Situation(
                 testDescription: "replica", reason: "replica", change: { try await $0.perform("REPLICAOF", "127.0.0.1", "\($0.port)") }),
@@ -51,7 +51,7 @@ extension EndToEnd {
             let doctor = try await program("doctor")
             let run = try await program("run", "x", "--try", "--wait-for-nodes", reason == nil ? "60s" : "0s", "--", "true")
             #expect((run.status == 0) == (reason == nil), "\(run)")
-            #expect(status.status == (run.status == 0 ? 0 : 69) && status.text.contains(reason ?? "locks can be taken"), "\(status)")
+            #expect(status.status == (run.status == 0 ? 0 : 69) && status.text.contains(reason ?? "locks can be acquired"), "\(status)")
             #expect(doctor.status == (run.status == 0 ? 0 : 2), "\(doctor)")
         }
 
@@ -76,7 +76,7 @@ extension EndToEnd {
                 let (status, doctor) = (try await program("status"), try await program("doctor"))
                 #expect(try await program("run", "x", "--ttl", "2s", "--", "sleep", "30").status == 70)
                 #expect(status.status == 69 && status.text.contains("'\(command)'"), "\(status)")
-                #expect(doctor.status == 2 && doctor.text.contains("lacks +\(command)"), "\(doctor)")
+                #expect(doctor.status == 2 && doctor.text.contains("is missing +\(command)"), "\(doctor)")
                 for result in [status, doctor] { #expect(result.text.contains("this user may not renew locks"), "\(result)") }
             }
         }
@@ -90,7 +90,7 @@ extension EndToEnd {
                 #expect(run.status == 0 && run.errors.contains("left to expire"), "\(run)")
                 let (status, doctor) = (try await program("status"), try await program("doctor"))
                 #expect(status.status == 0 && status.text.contains("may not release") && status.text.contains("'del'"), "\(status)")
-                #expect(doctor.status == 0 && doctor.text.contains("lacks +del") && doctor.text.contains("cannot be released"), "\(doctor)")
+                #expect(doctor.status == 0 && doctor.text.contains("is missing +del") && doctor.text.contains("cannot be released"), "\(doctor)")
             }
         }
 

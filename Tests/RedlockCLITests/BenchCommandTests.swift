@@ -71,7 +71,7 @@ extension EndToEnd {
             let result = try await program("bench", "--duration", "200ms", "--timeout", "500ms")
             #expect(result.status == 69 && result.output.isEmpty)
             #expect(
-                result.errors.contains("no lock was obtained") && result.errors.contains(LoopbackServer.refusing), "\(result.errors)")
+                result.errors.contains("no lock was acquired") && result.errors.contains(LoopbackServer.refusing), "\(result.errors)")
             let json = try await program("bench", "--duration", "200ms", "--timeout", "500ms", "--json")
             #expect(json.status == 69 && json["trials.failures.unreachable"] == [1], "\(json)")
         }

@@ -56,7 +56,7 @@ extension EndToEnd {
                     redlock run x -- true
                     """
                 let output = try await withTemporaryFolder { try await run(script, in: $0) }
-                #expect(output.contains { $0.hasPrefix("3 of 3 nodes answer, 3 vote") }, "\(output)")
+                #expect(output.contains { $0.hasPrefix("3 of 3 nodes respond, 3 vote") }, "\(output)")
             }
         }
 

@@ -33,7 +33,7 @@ extension EndToEnd {
                         #expect(result.errors.contains("?voters=") && (command != run || result.status == 75), "\(result)")
                     }
                     let status = try await second("status")
-                    #expect(status.status == 69 && !status.output.contains("locks can be taken"), "\(status)")
+                    #expect(status.status == 69 && !status.output.contains("locks can be acquired"), "\(status)")
                     #expect(try await second("admit", "--yes").status == 0)
                     #expect(try await second("doctor", "--json").output.contains("?voters="))
                     holder.process.signal(SIGTERM)

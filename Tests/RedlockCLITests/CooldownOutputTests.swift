@@ -21,8 +21,8 @@ struct CooldownOutputTests {
     @Test("a cooldown without a quorum is not described as a client")
     func minority() {
         func sentence(_ values: String?...) -> String { LockVerdict(Self.snapshots(values)).sentence(nodes: 3) }
-        #expect(sentence(cooldown, nil, nil) == "split: a cooldown remains on 1 of 3 nodes; nobody holds the lock, and clients can take it")
-        #expect(sentence(cooldown, "redlock.cooldown 5 6", nil).hasSuffix("nobody can take it until these keys expire"))
+        #expect(sentence(cooldown, nil, nil) == "split: a cooldown remains on 1 of 3 nodes; nobody holds the lock, and clients can acquire it")
+        #expect(sentence(cooldown, "redlock.cooldown 5 6", nil).hasSuffix("nobody can acquire it until these keys expire"))
         #expect(sentence(cooldown, token, token).hasPrefix("held by 3fa94c01…"))
     }
 
@@ -128,7 +128,7 @@ extension EndToEnd {
                 }
 
                 let inspected = try await program("inspect", "redlock.job:report")
-                #expect(inspected.output.contains("periodic job") && !inspected.output.contains("another program"), "\(inspected)")
+                #expect(inspected.output.contains("scheduled job") && !inspected.output.contains("another program"), "\(inspected)")
                 let record = try await program("release", "redlock.job:report", "--force", "--yes")
                 #expect(record.status == 75 && record.output.contains("job record"), "\(record)")
                 let byToken = try await program("release", "nightly", "--token", token)

@@ -43,7 +43,7 @@ extension EndToEnd {
         func causes(wait: String) async throws {
             try await withRedisServer { server in
                 server.pause()
-                for (url, cause) in [(server.url, "does not answer"), ("rediss://127.0.0.1:\(server.port)", "TLS")] {
+                for (url, cause) in [(server.url, "does not respond"), ("rediss://127.0.0.1:\(server.port)", "TLS")] {
                     let end = try await Program(trusting: [url])("run", "x", "-nq", "-E", "0", "--wait-for-nodes", wait, "--", "true")
                     #expect(end.status == 75 && (end.errors.contains(cause) || end.errors.contains("too busy")), "\(end)")
                 }

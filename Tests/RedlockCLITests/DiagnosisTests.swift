@@ -192,9 +192,9 @@ struct DiagnosisTests {
             Mistake(check: .memory, level: .error, nodes: [0], says: "all of", change: memory("noeviction", 101, 100)),
             Mistake(check: .persistence, level: .error, nodes: everywhere, says: "forgets its locks", settings: off),
             Mistake(check: .persistence, level: .error, nodes: everywhere, says: "everysec", change: saving("everysec"), settings: off),
-            Mistake(check: .persistence, level: .warning, nodes: everywhere, says: "does not say", change: saving(nil), settings: off),
+            Mistake(check: .persistence, level: .warning, nodes: everywhere, says: "does not report", change: saving(nil), settings: off),
             Mistake(
-                check: .persistence, level: .warning, nodes: [1], says: "does not say whether",
+                check: .persistence, level: .warning, nodes: [1], says: "does not report whether",
                 change: {
                     saving("always")(&$0)
                     $0[1].server?.keepsAppendOnlyFile = nil
@@ -308,7 +308,7 @@ struct DiagnosisTests {
         let others = [
             try remedy("redis://a?failover=20s") { $0.fault = refused },
             try remedy("redis://a") { $0.libraryFault = refused },
-            try remedy("redis://a") { $0.fault = NodeFault(.notConnected, "did not answer", causes: [.silence]) },
+            try remedy("redis://a") { $0.fault = NodeFault(.notConnected, "did not respond", causes: [.silence]) },
         ]
         #expect(others.allSatisfy { !$0.contains("Replace a node") })
     }
@@ -379,7 +379,7 @@ struct DiagnosisTests {
         let onlookers = problems { $0[2].missing = Self.lacks(.waiting, "+zadd", "~redlock.line:locks:*") + Self.lacks(.tools, "+scan") }
         let finding = only(onlookers, .rights, .warning, [2])
         #expect(finding?.remedy?.contains("`ACL SETUSER locks +zadd ~redlock.line:locks:* +scan`") == true)
-        #expect(finding?.why.hasPrefix("The node still votes. Clients cannot wait in line there") == true)
+        #expect(finding?.why.hasPrefix("The node still votes. Clients cannot wait in FIFO order there") == true)
         #expect(finding?.why.contains("doctor") == true && finding?.why.contains("shared") == false)
     }
 
@@ -516,7 +516,7 @@ struct DiagnosisTests {
         let report = DoctorReport(
             diagnosis({ all in
                 all[1] = NodeFacts(name: all[1].name)
-                all[1].fault = NodeFault(.timedOut, "did not answer within 2s")
+                all[1].fault = NodeFault(.timedOut, "did not respond within 2s")
                 all[2].server?.role = "slave"
                 all[3].server?.runID = "run1"
                 all[4].missing = Self.lacks(.locks, "+evalsha", "+script|load", "~redlock.fence:locks:*")

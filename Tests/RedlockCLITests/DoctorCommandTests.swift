@@ -135,14 +135,14 @@ extension EndToEnd {
                     let (remedy, commands, _) = try advice("reachable", in: [finding])
                     // Any fixed number could be below the server's limit.
                     #expect(commands == ["CONFIG GET maxclients", "CONFIG SET maxclients NUMBER"], "\(remedy)")
-                    #expect(remedy.contains("end some of its clients"), "\(remedy)")
+                    #expect(remedy.contains("disconnect some of its clients"), "\(remedy)")
                     for server in fleet.servers { try await type(#require(commands.last).replacing("NUMBER", with: "100"), at: server) }
                 }
                 #expect(try await unreachable(fleet.urls).isEmpty)
 
                 for server in fleet.servers { server.pause() }
                 let silent = try await unreachable(fleet.urls + [LoopbackServer.refusing], timeout: "1s")
-                let frozen = silent.filter { $0.remedy?.contains("check its process: it may be frozen") == true }
+                let frozen = silent.filter { $0.remedy?.contains("check its process: it may be stalled") == true }
                 #expect(frozen.flatMap(\.nodes).count == 2 && silent.flatMap(\.nodes).count == 3, "\(silent)")
                 for server in fleet.servers { server.resume() }
             }
@@ -319,7 +319,7 @@ extension EndToEnd {
             let ended = try await authority.certificate(days: 0)
             try await withRedisFleet([.init(tls: soon), .init(tls: ended)]) { fleet in
                 let found = try await problems(fleet.urls).1
-                #expect(found.contains { $0.check == "tls" && $0.level == "warning" && $0.detail.contains("ends in ") }, "\(found)")
+                #expect(found.contains { $0.check == "tls" && $0.level == "warning" && $0.detail.contains("expires in ") }, "\(found)")
                 #expect(found.contains { $0.check == "reachable" && $0.detail.contains("expired") }, "\(found)")
             }
         }

@@ -31,7 +31,7 @@ extension EndToEnd {
             #expect(watch.output.contains("\"held\":1") && watch.output.contains("\"voting\":1"), "\(watch)")
             for command in [["status"], ["doctor"], ["inspect", "x"]] {
                 let text = try await program.start(command).end.output
-                #expect(text.contains("the node") && !text.contains(/of 1 nodes|all 1 answer/), "\(text)")
+                #expect(text.contains("the node") && !text.contains(/of 1 nodes|all 1 respond/), "\(text)")
             }
             #expect(try await program("release", "x", "--force", "--yes", "--json")["verdict"] == "released")
             #expect(await holder.process.end.status == 70)

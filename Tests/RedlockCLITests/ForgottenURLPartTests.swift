@@ -35,8 +35,8 @@ extension EndToEnd {
         func failover() async throws {
             try await besideHolder(with: "?failover=1s") { cron in
                 let run = try await cron("run", "y", "--quiet", "--", "true")
-                #expect(run.status == 0 && run.errors.contains("it has ?failover=1s, not a plain URL"), "\(run)")
-                #expect(try await cron("doctor", "--json").output.contains("it has a plain URL, not ?failover=1s"))
+                #expect(run.status == 0 && run.errors.contains("it has ?failover=1s, not a standalone URL"), "\(run)")
+                #expect(try await cron("doctor", "--json").output.contains("it has a standalone URL, not ?failover=1s"))
             }
         }
     }

@@ -41,7 +41,7 @@ struct JobRowTests {
 
     @Test func `a run that hangs is named by its process`() throws {
         let hung = try row("started", hoursAgo: 25, dueAfter: 0, lock: Self.holder)
-        #expect(hung.remedy == "if the run hangs, end web-1:4242" && !hung.sentence.contains("redlock inspect"))
+        #expect(hung.remedy == "if the run hangs, terminate web-1:4242" && !hung.sentence.contains("redlock inspect"))
     }
 
     @Test func `a run is running only while it is that run which holds the lock`() throws {
@@ -65,7 +65,7 @@ struct JobRowTests {
             "without a result": row("started", dueAfter: 5),
             "nothing blocks": row("completed", hoursAgo: 25),
             "another client holds": row("completed", hoursAgo: 25, lock: Self.holder),
-            "outlasted its period": row("started", hoursAgo: 25, dueAfter: 0, lock: Self.holder),
+            "lasted longer than its period": row("started", hoursAgo: 25, dueAfter: 0, lock: Self.holder),
             "a cooldown blocks": row("completed", hoursAgo: 25, lock: Self.cooldown(left: .seconds(60))),
             "another program's key": row("completed", hoursAgo: 25, lock: foreign),
             "from the future": row("completed", hoursAgo: -1),

@@ -83,7 +83,7 @@ struct ListTests {
     func refused() throws {
         let refusal = NodeFault(.unfit, "is the same server as a under another name")
         let server = try ServerIdentity(ServerInfo("run_id:c\nuptime_in_seconds:1"), readAt: Instant(nanoseconds: 0))
-        let silent = NodeResponse<Void>(answer: .failure(NodeFault(.timedOut, "did not answer")))
+        let silent = NodeResponse<Void>(answer: .failure(NodeFault(.timedOut, "did not respond")))
         let seen = NodeResponse<Void>(answer: .success(()))
         let young = NodeResponse<Void>(votingStatus: NodeVotingStatus(identity: server, quarantine: .seconds(9)), answer: .success(()))
         let list = Self.list([seen, NodeResponse(refusal: refusal, answer: .success(())), young], locks: 1)

@@ -47,7 +47,7 @@ extension EndToEnd {
                 try await fleet[0].perform("DEL", "kept")
 
                 let refused = try await program("admit")
-                #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may lack locks"), "\(refused)")
+                #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may be missing locks"), "\(refused)")
                 #expect(try await program("admit", "--yes").status == 0)
                 #expect(try await program("run", "x", "--", "true").status == 0)
             }
@@ -59,7 +59,7 @@ extension EndToEnd {
                 #expect(try await program("run", "x", "--", "true").status == 0)
                 try await evict(fleet[0])
                 let refused = try await program("admit")
-                #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may lack locks"), "\(refused)")
+                #expect(refused.status == 75 && refused.errors.contains("has evicted keys, so it may be missing locks"), "\(refused)")
             }
         }
 

@@ -73,7 +73,7 @@ extension EndToEnd {
                     #expect(try await Program(nodes: fleet.urls)("run", "x", "--try", "--", "true").status == 0)
                     for server in fleet.servers { try await server.restart() }
                     #expect(try await run(script, fleet, in: folder).status == 0)
-                    #expect(try await Program(nodes: fleet.urls)("status").output.contains("3 of 3 nodes answer, 0 vote"))
+                    #expect(try await Program(nodes: fleet.urls)("status").output.contains("3 of 3 nodes respond, 0 vote"))
                 }
             }
         }

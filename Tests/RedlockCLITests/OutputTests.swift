@@ -69,7 +69,7 @@ struct OutputTests {
             Self.held(one, 8123), Self.held(one, 8120), Self.held(one, 8122), LockSnapshot(state: .free),
             LockSnapshot(
                 state: .unavailable(
-                    NodeFault(.notConnected, "did not finish connecting within 1 s; it accepts connections and does not answer"))
+                    NodeFault(.notConnected, "did not finish connecting within 1 s; it accepts connections and does not respond"))
             ),
         ])
         let split = report([

@@ -199,7 +199,7 @@ extension EndToEnd {
                 #expect(shell["status"] == "130\n")
                 let others = hasOtherJob ? [try await shell.pid(in: "other")] : []
                 #expect(try ProcessTable.alive(among: others + [worker]) == [worker])
-                #expect(shell["screen"].ranges(of: "ending the programs that the command has left").count == others.count)
+                #expect(shell["screen"].ranges(of: "terminating the programs that the command has left").count == others.count)
             }
         }
 

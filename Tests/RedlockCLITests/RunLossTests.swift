@@ -20,7 +20,7 @@ extension EndToEnd {
                 let end = await holder.process.end
                 #expect(end.status == 70)
                 #expect(
-                    end.errors.contains(/is lost: the lease was not extended, because .* not answer/) && end.errors.contains("SIGTERM"),
+                    end.errors.contains(/is lost: the lease was not renewed, because .* not respond/) && end.errors.contains("SIGTERM"),
                     "\(end.errors)")
                 #expect(await waiter.end.status == 0)
 

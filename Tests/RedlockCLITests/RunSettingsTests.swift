@@ -27,7 +27,7 @@ extension EndToEnd {
                 #expect(waited.errors.contains("it waited 2s, and --wait changes that"), "\(waited)")
                 #expect(waited.errors.contains("this command was itself started under that lock"), "\(waited)")
                 let named = try await inner("--name", "nightly", inner: "--wait", "3s")
-                #expect(named.errors.contains("held by nightly;") && named.errors.contains("--wait 3s is over"), "\(named)")
+                #expect(named.errors.contains("held by nightly;") && named.errors.contains("--wait 3s has timed out"), "\(named)")
                 #expect(try await program("run", "x", "--", "sh", "-c", "echo ${REDLOCK_FENCING_TOKEN-none}").output == "none\n")
                 for server in fleet.servers { #expect(try await server.cli("EXISTS", "x") == "0") }
             }

@@ -177,7 +177,7 @@ extension EndToEnd {
                 holder.process.signal(SIGTERM)
                 let end = await holder.process.end
                 #expect(end.status == 3)
-                #expect(end.errors.ranges(of: "ending the programs that the command has left").count == count, "\(end)")
+                #expect(end.errors.ranges(of: "terminating the programs that the command has left").count == count, "\(end)")
             }
         }
 

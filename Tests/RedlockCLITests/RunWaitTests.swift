@@ -11,7 +11,7 @@ extension EndToEnd {
                 let program = Program(nodes: [server.url], variables: ["REDLOCK_MAX_TTL": "20m"])
                 let end = try await program.start(["run", "x", "--wait", "10m"] + options + ["--", "true"]).end
                 #expect(end.status == 75 && end.errors.ranges(of: "has just started").count == 1, "\(end)")
-                #expect(end.errors.contains(/--wait-for-nodes 2\dm outlasts this pause/), "\(end)")
+                #expect(end.errors.contains(/--wait-for-nodes 2\dm covers this pause/), "\(end)")
             }
         }
 

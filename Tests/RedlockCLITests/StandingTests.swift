@@ -23,7 +23,7 @@ extension EndToEnd {
                     #expect(status.status == 69 && status["nodes.state"] == states, "\(status)")
                     let text = try await program("status").output
                     #expect(text.contains("no vote: is the same server as") && text.contains("Cluster"), "\(text)")
-                    #expect(text.contains("no lock can be taken"))
+                    #expect(text.contains("no lock can be acquired"))
 
                     let list = try await program("list", "--json")
                     #expect(list.status == 69 && list["locks.verdict"] == ["unknown"] && list["nodes.state"] == states, "\(list)")

@@ -37,7 +37,7 @@ extension EndToEnd {
                 let twoDown = try await status()
                 #expect(twoDown.status == 0 && twoDown["nodes.state"] == ["votes", "unreachable", "unreachable", "votes", "votes"])
                 let reasons: [String] = try #require(twoDown["nodes.reason"])
-                #expect(reasons[0].contains("answer") && reasons[1].contains("refused"), "\(reasons)")
+                #expect(reasons[0].contains("respond") && reasons[1].contains("refused"), "\(reasons)")
 
                 await fleet[1].kill()
                 try await fleet[3].perform("REPLICAOF", "127.0.0.1", "\(fleet[0].port)")
@@ -54,7 +54,7 @@ extension EndToEnd {
                 #expect(status.status == 69 && status["nodes.state"] == Array(repeating: "quarantined", count: 3), "\(status)")
                 #expect((status["nodes.quarantine_ms"] as [Int]?)?.count(where: (1...64_000).contains) == 3, "\(status)")
                 let text = try await program("status")
-                #expect(text.status == 69 && text.output.contains("paused") && text.output.contains("no lock can be taken"))
+                #expect(text.status == 69 && text.output.contains("paused") && text.output.contains("no lock can be acquired"))
                 #expect(text.output.split(separator: "\n").allSatisfy { $0.count <= 80 } && !text.output.contains("\u{1B}"))
                 let refused = try await program("run", "x", "--try", "--wait-for-nodes", "0s", "--", "true")
                 #expect(refused.status == 75 && refused.errors.contains("are paused"), "\(refused)")

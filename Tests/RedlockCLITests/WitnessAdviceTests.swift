@@ -134,7 +134,7 @@ extension EndToEnd {
                 let balancer = try LoopbackServer.balancing(group.sentinels.map(\.port))
                 defer { balancer.stop() }
                 let balanced = try await doctor(Program(nodes: ["redis+sentinel://127.0.0.1:\(balancer.port)/locks?failover=2s"]))
-                let shared = try problem("different Sentinels answered at 127.0.0.1:\(balancer.port)", in: balanced)
+                let shared = try problem("different Sentinels responded at 127.0.0.1:\(balancer.port)", in: balanced)
                 #expect(balanced.status == 2 && shared.level == "error" && shared.remedy?.contains("for each Sentinel") == true)
                 let single = try await doctor(Program(nodes: ["redis+sentinel://127.0.0.1:\(group.sentinels[0].port)/locks?failover=2s"]))
                 #expect(single["verdict"] == "ok" && single.output.contains("must not be a load-balanced name"), "\(single)")

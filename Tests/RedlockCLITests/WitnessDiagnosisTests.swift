@@ -34,7 +34,7 @@ struct WitnessDiagnosisTests {
     func spare() throws {
         let url = "redis+sentinel://a,b,c,d,e/locks"
         let agreeing = ["a", "b", "c", "d", "e"].map { names("p", id: $0) }
-        #expect(try diagnosis(url, agreeing).failover[0].detail.contains("names p:6379, and 2 of them may fail"))
+        #expect(try diagnosis(url, agreeing).failover[0].detail.contains("reports p:6379, and 2 of them may fail"))
         #expect(try problems(diagnosis(url, agreeing)).isEmpty)
         #expect(try problems(diagnosis(url, agreeing.prefix(4) + [Self.down])).first?.detail.contains("only 1 more may fail") == true)
         #expect(try problems(diagnosis(url, agreeing.prefix(3) + [Self.down, Self.down])).first?.detail.contains("no more may") == true)

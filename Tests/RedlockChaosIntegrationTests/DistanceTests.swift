@@ -45,7 +45,7 @@ struct DistanceTests {
                 #expect(result.status == 0 && result.output.contains(words), "\(command) \(result)")
             }
             let admit = try await redlock(["admit", "--yes"])
-            #expect(admit.output.contains("locks can be taken"), "\(admit)")
+            #expect(admit.output.contains("locks can be acquired"), "\(admit)")
         }
     }
 
@@ -53,7 +53,7 @@ struct DistanceTests {
     func tooSlow() async throws {
         try await away([300, 300, 300]) { redlock in
             let status = try await redlock(["status"])
-            #expect(status.status == 69 && status.output.contains("3 of 3 nodes answer, 0 vote"), "\(status)")
+            #expect(status.status == 69 && status.output.contains("3 of 3 nodes respond, 0 vote"), "\(status)")
             #expect(status.output.contains("too slow"), "\(status)")
             // A stall of the proxy lengthens the measured round trip, and so the advice. `DiagnosisTests` checks its exact value.
             let advice = status.output.firstMatch(of: /use\s+--timeout\s+(\d+s)/)

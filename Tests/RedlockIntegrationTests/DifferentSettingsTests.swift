@@ -60,7 +60,7 @@ import Testing
                 try await eventually("the census") { log.lines.contains { $0.contains("another client") } }
                 await second.shutdown()
                 let lines = log.lines.filter { $0.contains("another client") }
-                #expect(lines.allSatisfy { $0.hasPrefix("notice") && $0.contains("names other hosts") }, "\(lines)")
+                #expect(lines.allSatisfy { $0.hasPrefix("notice") && $0.contains("lists other hosts") }, "\(lines)")
             }
         }
     }

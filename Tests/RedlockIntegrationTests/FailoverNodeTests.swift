@@ -13,7 +13,7 @@ import Testing
         try await FailoverDeployment.with(kind, isSecured: true) { node in
             let log = RecordedLog(from: .notice)
             try await withClients([node.url], log: log) { mine, theirs in
-                try await outage(of: mine, says: "if the node is new, `redlock doctor` says how to skip the wait")
+                try await outage(of: mine, says: "if the node is new, `redlock doctor` shows how to skip the wait")
                 try await node.admit()
                 try await expectAllKindsOfLocks(mine, theirs, on: node)
 

@@ -125,7 +125,7 @@ import Testing
         try await Self.withGuardBehindProxy { shop, gateway, server in
             await gateway.begin(0, LinkCondition(holdsReplies: true))
             let error = await #expect(throws: RedlockError.self) { try await shop.set("stock", to: "10", fencingToken: 5) }
-            #expect(error?.message.hasSuffix("did not answer within 1 s") == true, "\(String(describing: error))")
+            #expect(error?.message.hasSuffix("did not respond within 1 s") == true, "\(String(describing: error))")
             await gateway.end(0)
             try await eventually("the write has run") { try await server.cli("GET", "stock") == "10" }
             #expect(try await Self.scriptCalls(on: server) == "calls=1")

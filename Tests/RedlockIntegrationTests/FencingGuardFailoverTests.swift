@@ -55,7 +55,7 @@ import Testing
             // A write that gets no answer may still run, so the guard neither retries it nor claims that it has not run.
             #expect(try await primary.cli("CLIENT", "PAUSE", "60000", "WRITE") == "OK")
             let error = try await #require(throws: RedlockError.self) { try await shop.set("stock", to: "9", fencingToken: 8) }
-            #expect(error.code == .unreachable && error.message.hasSuffix("did not answer within 1 s"), "\(error.message)")
+            #expect(error.code == .unreachable && error.message.hasSuffix("did not respond within 1 s"), "\(error.message)")
             try await primary.perform("CLIENT", "UNPAUSE")
             try await retrying { try await shop.set("stock", to: "8", fencingToken: 9) }
             #expect(try await primary.cli("GET", "stock") == "8")
@@ -106,7 +106,7 @@ import Testing
             let shop = try await retrying { try await RedisFencingGuard(servers[1].url + "?failover=1s") }
             try await eventually("the replica is reported") {
                 let error = try await #require(throws: RedlockError.self) { try await shop.set("stock", to: "10", fencingToken: 7) }
-                return error.message.contains("has no primary that takes writes") && error.message.hasSuffix("was not written")
+                return error.message.contains("has no primary that accepts writes") && error.message.hasSuffix("was not written")
             }
             try await servers[1].promoteToPrimary()
             #expect(try await retrying { try await shop.get("stock", fencingToken: 1) } == nil)

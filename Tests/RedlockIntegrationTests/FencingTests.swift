@@ -240,7 +240,7 @@ import Testing
                     let write = await #expect(throws: RedlockError.self) { try await shop.set(order, to: "paid", fencingToken: 5) }
                     for error in [read, write] {
                         #expect(error?.code == .invalidConfiguration)
-                        #expect(error?.message.hasSuffix("give the locks a keyPrefix, in all clients at once") == true)
+                        #expect(error?.message.hasSuffix("give the locks a keyPrefix, in all clients together") == true)
                     }
                     #expect(try await server.cli("GET", order) == lock)
                 }
@@ -265,7 +265,7 @@ import Testing
             try #require(try await server.cli("GET", "report").hasPrefix("redlock.cooldown"))
             let shop = try await RedisFencingGuard(server.url)
             let error = await #expect(throws: RedlockError.self) { try await shop.set("report", to: "text", fencingToken: 5) }
-            #expect(error?.message.hasSuffix("give the locks a keyPrefix, in all clients at once") == true)
+            #expect(error?.message.hasSuffix("give the locks a keyPrefix, in all clients together") == true)
         }
     }
 

@@ -32,7 +32,7 @@ import Testing
             try await monitor(port: replica.port, in: group)
             try await withClients([group.url]) { mine, _ in
                 try await outage(of: mine, says: "127.0.0.1:\(replica.port) is a replica, as during a failover; run `redlock doctor`")
-                try await details(of: mine, say: "which is a replica; if that outlasts a failover")
+                try await details(of: mine, say: "which is a replica; if that lasts longer than a failover")
                 await replica.kill()
                 try await outage(of: mine, says: "127.0.0.1:\(replica.port) refuses connections")
                 try await details(of: mine, say: "monitor an address that clients can reach")
@@ -62,7 +62,7 @@ import Testing
             try await withClients([url], maxTTL: .seconds(4), log: log) { _, _ in
                 try await eventually("the client warns", within: .seconds(90)) {
                     await link.forwardNewConnections(to: group.sentinels[Int.random(in: 0...1)].port)
-                    return log.lines.contains { $0.contains("leads to several Sentinels in turn") }
+                    return log.lines.contains { $0.contains("routes to several Sentinels in turn") }
                 }
             }
             await proxy.stop()

@@ -53,7 +53,7 @@ import Testing
             for own in restricted {
                 let node = RedlockConfiguration.Node(host: "127.0.0.1", port: server.port, tls: .configuration(own))
                 try await withRedlock([], { $0.nodes = [node] }) { redlock in
-                    try await eventually("the handshake is refused") { redlock.outage?.message.contains("refused the handshake") == true }
+                    try await eventually("the handshake is refused") { redlock.outage?.message.contains("rejected the handshake") == true }
                 }
             }
         }

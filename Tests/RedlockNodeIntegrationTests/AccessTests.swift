@@ -55,7 +55,7 @@ struct AccessTests {
             try await expectFault(
                 "redis://:secret@127.0.0.1:\(server.port)", .denied,
                 "does not accept this user and password (ERR AUTH <password> called without any password configured for the default user. "
-                    + "Are you sure your configuration is correct?); it has no password, so remove the login before the URL's @ or REDLOCK_PASSWORD"
+                    + "Are you sure your configuration is correct?); it has no password, so remove the credentials before the URL's @ or REDLOCK_PASSWORD"
             )
         }
     }
@@ -68,7 +68,7 @@ struct AccessTests {
             // Redis 7.0 says "this user", and later servers name the user.
             let dryRun = try await server.cli("ACL", "DRYRUN", "locker", "INFO")
             let denial = "NOPERM \(dryRun.contains("locker") ? "User locker" : "this user") has no permissions to run the"
-            try await expectFault(url, .denied, "does not answer INFO (\(denial) 'info' command); grant the user +info")
+            try await expectFault(url, .denied, "does not respond to INFO (\(denial) 'info' command); grant the user +info")
             try await server.perform("ACL", "SETUSER", "locker", "+info", "-@scripting")
             let alternative = try await RedisServer.supportsConditionalSet() ? ", or turn scripts off in all clients" : ""
             try await expectFault(

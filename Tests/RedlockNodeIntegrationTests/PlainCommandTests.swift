@@ -29,7 +29,7 @@ struct PlainCommandTests {
         try await withServerAndNode { server, node async throws in
             server.pause()
             for _ in 0..<3 {
-                await #expect(throws: NodeFault(.timedOut, "did not answer within 50 ms")) {
+                await #expect(throws: NodeFault(.timedOut, "did not respond within 50 ms")) {
                     try await node.client.link.command(["ECHO", "first"], timeout: .milliseconds(50))
                 }
             }

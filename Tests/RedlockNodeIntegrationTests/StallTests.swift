@@ -60,7 +60,7 @@ struct StallTests {
             }
             #expect(node.answers.dropFirst().map(\.ticket) == tickets)
             #expect(node.answers.dropFirst().map(\.vote) == Array(repeating: .unknown, count: 6))
-            await #expect(throws: NodeFault(.stalled, "has not answered for 200 ms; connecting again")) {
+            await #expect(throws: NodeFault(.stalled, "has not responded for 200 ms; connecting again")) {
                 try await command.value
             }
             try await eventually("the node to be announced down") { node.changes.dropFirst(before.count).first == false }
@@ -107,7 +107,7 @@ struct StallTests {
             }
             #expect(written.count == 100)
             #expect(
-                try await node.fault == NodeFault(.overloaded, "has 100 requests unanswered and gets no more until it answers"))
+                try await node.fault == NodeFault(.overloaded, "has 100 requests unanswered and gets no more until it responds"))
             #expect(try await node.isUp)
             try await node.write(written.enumerated().map { .release("k\($0.offset + 1)", $0.element) })
             #expect(try await node.onLoop { $0.capacity } == 0)

@@ -12,7 +12,7 @@ struct TLSTests {
     private static let distrust =
         "its certificate is not trusted; use ?ca=FILE with its root CA and any intermediate CA that it does not send, "
         + "or with the certificate if that is self-signed, and renew any CA that has expired"
-    private static let refused = "it has refused the handshake, and only its log says why"
+    private static let refused = "it has rejected the handshake, and only its log shows why"
     private static let optOut = "or, at the risk of talking to an impostor, turn verification off with ?insecure=true"
     private static let untrusted = "\(distrust); \(optOut)"
     private static let noTLS = "it does not seem to speak TLS on this port (write redis:// if it does not)"

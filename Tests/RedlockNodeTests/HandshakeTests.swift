@@ -179,7 +179,7 @@ struct HandshakeTests {
             detail:
                 "does not accept this user and password "
                 + "(ERR AUTH <password> called without any password configured for the default user.)"
-                + "; it has no password, so remove the login before the URL's @ or REDLOCK_PASSWORD"),
+                + "; it has no password, so remove the credentials before the URL's @ or REDLOCK_PASSWORD"),
         Failure(
             url: "redis://h/9", step: 0, error: "ERR DB index is out of range", kind: .denied,
             detail: "has no database 9 (ERR DB index is out of range)"),
@@ -202,7 +202,7 @@ struct HandshakeTests {
             detail: "is still loading its data (LOADING Redis is loading the dataset in memory); it votes when that is done"),
         Failure(
             url: "redis://h", step: 1, error: "NOPERM this user has no permissions to run the 'info' command", kind: .denied,
-            detail: "does not answer INFO (NOPERM this user has no permissions to run the 'info' command); grant the user +info"),
+            detail: "does not respond to INFO (NOPERM this user has no permissions to run the 'info' command); grant the user +info"),
         Failure(
             url: "redis://h", step: 4, error: "NOPERM this user has no permissions to run the 'script|load' command", kind: .denied,
             detail:

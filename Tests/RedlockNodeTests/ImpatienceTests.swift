@@ -124,7 +124,7 @@ struct ImpatienceTests {
         #expect(client.fault?.detail.contains("did not finish") != true)
         node.advance(.milliseconds(125))
         #expect(
-            client.fault == NodeFault(.notConnected, "did not finish connecting within 2 s; it accepts connections and does not answer"))
+            client.fault == NodeFault(.notConnected, "did not finish connecting within 2 s; it accepts connections and does not respond"))
         client.close()
         node.loop.run()
     }

@@ -84,8 +84,8 @@ struct NodeFaultTests {
         arguments: [
             ("OOM command not allowed when used memory > 'maxmemory'.", "is out of memory ("),
             ("READONLY You can't write against a read only replica.", "is a read-only replica ("),
-            ("MISCONF Errors writing to the AOF file: no space", "refuses writes because it cannot save ("),
-            ("NOREPLICAS Not enough good replicas to write.", "refuses writes because too few replicas follow it ("),
+            ("MISCONF Errors writing to the AOF file: no space", "rejects writes because it cannot save ("),
+            ("NOREPLICAS Not enough good replicas to write.", "rejects writes because too few replicas follow it ("),
         ])
     func insideScript(error: String, words: String) {
         let text =

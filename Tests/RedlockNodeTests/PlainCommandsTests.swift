@@ -7,7 +7,7 @@ import Testing
 struct PlainCommandsTests {
     @Test("a group keeps no replies after its task was resumed, although its timer keeps the group", arguments: [false, true])
     func dropsReplies(timesOut: Bool) async {
-        let timeout = NodeFault(.timedOut, "did not answer")
+        let timeout = NodeFault(.timedOut, "did not respond")
         let outcome: PlainCommands.Outcome = await withCheckedContinuation { waiter in
             let commands = PlainCommands(count: 2) { waiter.resume(returning: $0) }
             commands.receive(.integer(1))

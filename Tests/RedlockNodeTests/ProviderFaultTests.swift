@@ -55,6 +55,6 @@ import Testing
     @Test func `a syntax error in a script of an old Redis asks for an upgrade`() {
         let reply = "ERR Error running script (call to f_\(LockScripts.acquireShared.digest)): @user_script:27: ERR syntax error "
         #expect(NodeFault(errorReply: reply, of: .plain).detail.hasPrefix("runs a Redis older than 6.2, "))
-        #expect(NodeFault(errorReply: "ERR syntax error", of: .plain).detail == "answered with an error (ERR syntax error)")
+        #expect(NodeFault(errorReply: "ERR syntax error", of: .plain).detail == "responded with an error (ERR syntax error)")
     }
 }

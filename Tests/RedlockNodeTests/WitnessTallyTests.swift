@@ -7,7 +7,7 @@ import Testing
 @Suite(.takesTurns) struct WitnessTallyTests {
     private typealias Answer = Result<WitnessReport, NodeFault>
 
-    private let silence = Answer.failure(NodeFault(.notConnected, "did not answer"))
+    private let silence = Answer.failure(NodeFault(.notConnected, "did not respond"))
 
     private func witness(_ id: String, names host: String, epoch: UInt64 = 1, nodeID: String? = nil, runID: String? = nil) -> Answer {
         let primaryID = nodeID.map(NamedPrimary.ID.clusterNode) ?? runID.map { .process(runID: $0) }
@@ -46,14 +46,14 @@ import Testing
         let fault = try fault(of: tally(of: 3, "Sentinels", answers))
         #expect(fault.kind == .notConnected)
         #expect(fault.detail.contains("its Sentinels disagree about the primary"))
-        #expect(fault.detail.contains("w1:2 names p:1 in epoch 1; w2:2 names p:1 in epoch 2; w3:2 names q:1 in epoch 2"))
+        #expect(fault.detail.contains("w1:2 reports p:1 in epoch 1; w2:2 reports p:1 in epoch 2; w3:2 reports q:1 in epoch 2"))
     }
 
     @Test func `a Cluster without a majority says how many nodes answered, and why the others did not`() throws {
         let fault = try fault(of: tally(of: 3, "Cluster nodes", [witness("a", names: "p", nodeID: "n"), silence, silence]))
         #expect(fault.kind == .notConnected)
-        #expect(fault.detail.contains("only 1 of its 3 listed Cluster nodes name one, and 2 must agree"))
-        #expect(fault.detail.contains("w2:2 did not answer; w3:2 did not answer"))
+        #expect(fault.detail.contains("only 1 of its 3 listed Cluster nodes report one, and 2 must agree"))
+        #expect(fault.detail.contains("w2:2 did not respond; w3:2 did not respond"))
     }
 
     @Test func `Cluster nodes agree by the owner's id, however they spell its address`() throws {

@@ -33,7 +33,7 @@ extension CommandFailure {
             case EMFILE, ENFILE: "raise ulimit -n"
             // Docker before 20.10.10 does not know clone3, which newer C libraries call.
             case EPERM: "upgrade Docker, or start the container with --security-opt seccomp=unconfined"
-            default: "end other processes, or raise ulimit -u or the container's limit of processes"
+            default: "terminate other processes, or raise ulimit -u or the container's limit of processes"
             }
         self.init(ExitStatus.cannotRun, "the system refuses \(thing): \(String(cString: strerror(code))); \(remedy)")
     }

@@ -181,7 +181,7 @@ extension Lease {
     ///   stays exclusive. Otherwise, the same errors as ``extend(to:)``. After one of those errors, you must treat the
     ///   lease as shared, but other readers may have to wait until its next successful renewal.
     public func downgrade() async throws(RedlockError) {
-        try record.coordinator.configuration.requireScripts(for: "a shared lock", otherwise: "keep the lock alone")
+        try record.coordinator.configuration.requireScripts(for: "shared mode", otherwise: "hold the lock exclusively")
         record.share()
         for part in parts { part.record.share() }
         try await extend()

@@ -19,8 +19,8 @@ extension Redlock {
     public struct LeaseLoss: Sendable, Hashable, CustomStringConvertible {
         private enum Reason: String, CaseIterable {
             case refused = "the nodes lost the lock's key, or it was released by force; another client may hold the lock"
-            case unreachable = "too few nodes answered in time to extend the lease"
-            case paused = "this process did not run for so long that the lease ended"
+            case unreachable = "too few nodes responded in time to renew the lease"
+            case paused = "this process did not run for so long that the lease expired"
             case maximumHold = "the lease reached its maximum hold time"
             case notExtended = "nobody extended the lease"
             case shutDown = "the client was shut down"

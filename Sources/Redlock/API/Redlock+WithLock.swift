@@ -154,7 +154,7 @@ extension Redlock {
             throw await bodies.closeScope(scope, after: error, isInterruptible: false) ?? error
         }
         if let error = await bodies.closeScope(scope, isInterruptible: false) { throw error }
-        guard let result = result.take() else { preconditionFailure("the body returned nothing") }
+        guard let result = result.take() else { preconditionFailure("the closure returned nothing") }
         return result
     }
 }

@@ -21,7 +21,7 @@ extension CoordinatorState {
         guard record.phase == .released, record.loopState.releases.isEmpty, !record.loopState.isUnused else { return }
         guard record.hasUnconfirmedCooldown(at: now) else { return }
         logger.log(
-            .warning, "too few nodes have confirmed a lock's cooldown; another client may get the lock before atLeast is over",
+            .warning, "too few nodes have confirmed a lock's cooldown; another client may acquire the lock before atLeast has passed",
             resource: record.resource)
     }
 }

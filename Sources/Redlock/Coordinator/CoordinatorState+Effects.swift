@@ -128,7 +128,7 @@ extension CoordinatorState {
     /// Counts and logs a lost lease. The log may be the only sign, because a holder may ignore the signal to stop.
     private func note(_ loss: LeaseLoss, of record: LeaseRecord, at now: Instant) {
         guard count(loss, of: record), record.isValid(at: now), !record.wasRefusedExtension else { return }
-        logger.log(.warning, "a holder was told to stop before its lease ends", resource: record.resource, reason: "\(loss)")
+        logger.log(.warning, "a holder was told to stop before its lease expires", resource: record.resource, reason: "\(loss)")
     }
 
     private func warnOfOverrun(of record: LeaseRecord) {

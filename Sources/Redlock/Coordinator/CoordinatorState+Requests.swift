@@ -54,7 +54,7 @@ extension CoordinatorState {
             guard record.isOpen else { return }
             if record.claimReport(of: .drop) {
                 logger.log(
-                    .warning, "a lease was dropped without a release, so it is released now; to keep the lock taken, use `atLeast`",
+                    .warning, "a lease was dropped without a release, so it is released now; to keep the lock held, use `atLeast`",
                     resource: record.resource)
             }
             release(record, nil, at: now)

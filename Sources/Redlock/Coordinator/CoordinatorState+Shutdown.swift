@@ -11,7 +11,7 @@ extension CoordinatorState {
         guard shutdown.begin(holdersFinishBy: now + grace, call) else { return }
         if awaitingBodies { shutdown.awaitedBodies = leases.all.filter(\.hasBody) }
         nodeGroup.beginShutdown()
-        coordinator.outage.withLock { $0 = RedlockError(.shutDown, "no lock can be taken, because the client was shut down") }
+        coordinator.outage.withLock { $0 = RedlockError(.shutDown, "no lock can be acquired, because the client was shut down") }
         resendRejectedReleases()
         acceptPacedRequests()
         for record in leases.all {

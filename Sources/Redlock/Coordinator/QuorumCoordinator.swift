@@ -30,7 +30,7 @@ final class QuorumCoordinator: Sendable {
     let lateness: LatenessMonitor
     /// Why no lock can be taken at the moment; nil if a quorum can vote. A copy of `NodeHealth` for other threads.
     let outage = Mutex<RedlockError?>(
-        RedlockError(.unreachable, "no lock can be taken yet, because the client is connecting to the nodes"))
+        RedlockError(.unreachable, "no lock can be acquired yet, because the client is connecting to the nodes"))
     let mailbox = Mailbox()
     /// A random ID, which names the coordinator's handover channel and its entries in the nodes' wait queues.
     let id: UInt64

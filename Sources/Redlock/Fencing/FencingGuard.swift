@@ -25,9 +25,9 @@ public struct StaleFencingToken: Error, Sendable, Hashable, CustomStringConverti
     /// A single line that describes which access was rejected, and why.
     public var description: String {
         let access = "the access to \"\(Quoting.oneLine(resource))\""
-        guard token > 0 else { return "\(access) came without a fencing token; take the lock exclusively, and with fencing" }
+        guard token > 0 else { return "\(access) came without a fencing token; acquire the lock exclusively, and with fencing" }
         let seen = largest.map { "\($0)" } ?? "a larger one"
-        return "\(access) with fencing token \(token) is refused: \(seen) has been seen"
+        return "\(access) with fencing token \(token) is rejected: \(seen) has been seen"
     }
 }
 

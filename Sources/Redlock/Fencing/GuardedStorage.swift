@@ -107,7 +107,7 @@ actor GuardedStorage {
         let isNoOwner = endpoint.isCluster && ["MOVED", "CLUSTERDOWN"].contains(code)
         guard isNoPrimary || isNoOwner else { return .answered(.error(text)) }
         await retire(connection)
-        return .notRun("the guarded server \(endpoint) has no primary that takes writes (\(shown))")
+        return .notRun("the guarded server \(endpoint) has no primary that accepts writes (\(shown))")
     }
 
     // MARK: Routing

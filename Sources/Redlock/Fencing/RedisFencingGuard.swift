@@ -248,7 +248,7 @@ public final class RedisFencingGuard: Sendable {
         case .integer(1):
             throw RedlockError(
                 .invalidConfiguration, about: key,
-                "\(.lockName) on \(endpoint) is a lock, and not data; give the locks a keyPrefix, in all clients at once")
+                "\(.lockName) on \(endpoint) is a lock, and not data; give the locks a keyPrefix, in all clients together")
         case .integer(2):
             throw RedlockError(
                 .invalidConfiguration, about: key,
@@ -273,7 +273,7 @@ public final class RedisFencingGuard: Sendable {
             let fault = NodeFault(errorReply: text, of: endpoint.spelling)
             throw RedlockError(.unreachable, "the guarded server \(endpoint) \(fault)", resource: key)
         case .status, .integer:
-            throw RedlockError(.unreachable, "the guarded server \(endpoint) does not answer as Redis does", resource: key)
+            throw RedlockError(.unreachable, "the guarded server \(endpoint) does not respond as Redis does", resource: key)
         }
     }
 

@@ -55,7 +55,7 @@ extension Lease {
                 if let grantedAtMs = record.cooldown?.grantedAtMs, error.cause == .cooldown(grantedAtMs: grantedAtMs) {
                     // A release has arrived, and perhaps only its confirmations were lost.
                     if await hasQuorum(cooldownGrantedAt: grantedAtMs, of: record) { return }
-                    failure = RedlockError(.unreachable, "too few nodes have the cooldown, or can take it", resource: record.resource)
+                    failure = RedlockError(.unreachable, "too few nodes have the cooldown, or can store it", resource: record.resource)
                 } else {
                     guard error.isRetryable, error.code != .contended else { throw error }
                     failure = error

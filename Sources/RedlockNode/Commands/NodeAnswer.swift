@@ -58,7 +58,7 @@ extension NodeAnswer {
             vote = .failed
         default:
             let parsed = Self.vote(ticket.kind, head, tape)
-            if parsed == nil { fault = NodeFault(.protocolViolation, "does not answer a lock request as Redis does") }
+            if parsed == nil { fault = NodeFault(.protocolViolation, "does not respond to a lock request as Redis does") }
             vote = parsed ?? .failed
         }
     }

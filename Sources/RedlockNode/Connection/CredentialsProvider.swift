@@ -79,7 +79,7 @@ final class CredentialsProvider: @unchecked Sendable {
         completions = [completion]
         timeoutTimer = eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) {
             self.timeoutTimer = self.eventLoop.scheduleTask(in: Self.overtime) { self.cancelCall() }
-            self.complete(with: Problem("did not answer within \(timeout)"))
+            self.complete(with: Problem("did not respond within \(timeout)"))
         }
         call = Task.detached(executorPreference: executor) {
             let result = await self.callProvider()

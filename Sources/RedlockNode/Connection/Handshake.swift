@@ -204,7 +204,7 @@ struct Handshake {
             NodeFault(denial: "does not let this user select database \(database) (\(shown)); grant the user +select")
         case .select(let database): NodeFault(.denied, "has no database \(database) (\(shown))")
         case .info where lacksPermission, .serverInfo where lacksPermission:
-            NodeFault(denial: "does not answer INFO (\(shown)); grant the user +info")
+            NodeFault(denial: "does not respond to INFO (\(shown)); grant the user +info")
         case .loadScript where lacksPermission && kind == .observing:
             NodeFault(denial: "does not let this user load scripts (\(shown)); grant the user +script|load\(alternative)")
         case .loadScript where lacksPermission:

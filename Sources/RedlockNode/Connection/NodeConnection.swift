@@ -265,7 +265,7 @@ package final class NodeConnection {
     private func abandonRequests() -> [NodeTicket] {
         let tickets = pipeline.lockTickets
         for case .plain(let commands) in pipeline.requests {
-            commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it answered"))
+            commands.fail(fault ?? NodeFault(.notConnected, "closed the connection before it responded"))
         }
         pipeline.removeAll()
         return tickets
@@ -306,8 +306,8 @@ package final class NodeConnection {
         switch (stage, link.endpoint.tls) {
         case (.connecting, _): ""
         case (.accepted, _?):
-            "; it accepts connections and does not answer: it is frozen, or \(NodeFault.mayNotSpeakTLS(link.endpoint.spelling))"
-        default: "; it accepts connections and does not answer"
+            "; it accepts connections and does not respond: it is stalled, or \(NodeFault.mayNotSpeakTLS(link.endpoint.spelling))"
+        default: "; it accepts connections and does not respond"
         }
     }
 }

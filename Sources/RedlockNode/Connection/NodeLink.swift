@@ -263,7 +263,7 @@ package final class NodeLink: @unchecked Sendable {
     /// A call that does not wait gives up just before the connect timeout would name the cause.
     var firstConnectionFault: NodeFault? {
         guard fault == .notConnectedYet, let connection else { return nil }
-        let cause = connection.isAccepted ? connection.connectTimeoutHint : "; its address does not answer"
+        let cause = connection.isAccepted ? connection.connectTimeoutHint : "; its address does not respond"
         let slow = NodeFault(
             .notConnected, "is not connected yet\(cause); if it is only slow or far away, wait longer for the nodes", causes: [.silence],
             symptoms: [connection.silence])
@@ -317,7 +317,7 @@ package final class NodeLink: @unchecked Sendable {
         case .replace:
             openReplacement()
         case .close(let timeout):
-            connection.abandon(NodeFault(.stalled, "has not answered for \(timeout); connecting again"))
+            connection.abandon(NodeFault(.stalled, "has not responded for \(timeout); connecting again"))
         }
     }
 

@@ -154,7 +154,7 @@ extension NodeLink {
                 let lateness = min(now - due, timeout)
                 return self.scheduleTimeout(timeout, for: commands, in: lateness, postponements: postponements - 1)
             }
-            commands.fail(NodeFault(.timedOut, "did not answer within \(timeout)"))
+            commands.fail(NodeFault(.timedOut, "did not respond within \(timeout)"))
             // The network may have dropped the connection, and a tool has no coordinator that would check for stalls.
             self.check(at: now, due: due)
         }

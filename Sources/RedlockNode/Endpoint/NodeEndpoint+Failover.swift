@@ -40,7 +40,7 @@ extension NodeEndpoint {
         /// A delay is no remedy for one name that leads to several Sentinels, which may disagree for any length of time.
         package var missingLimit: String? {
             guard delay == nil, !hasEnoughWitnesses else { return nil }
-            let risk = "lists fewer than 3 hosts, so one that is cut off could go on naming a former primary"
+            let risk = "lists fewer than 3 hosts, so one that is partitioned could keep reporting an old primary"
             let addDelay = "add ?failover=20s with the longest time for which that can happen"
             guard case .sentinel = discovery else { return "\(risk); list 3 or more, or \(addDelay)" }
             return "\(risk); list 3 or more, with a name for each Sentinel: in Kubernetes, run them as a StatefulSet and write "

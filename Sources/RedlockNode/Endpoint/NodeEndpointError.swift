@@ -25,7 +25,7 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     package static let connectionString = Self(
         "it is a connection string of StackExchange.Redis, as Azure gives out: write HOST:6380,password=KEY,ssl=True as "
             + "rediss://:KEY@HOST:6380?failover=20s, with / in the key as %2F, or as redis:// without ssl=True. Azure fails over to "
-            + "replicas, and failover is the longest time for which the address may still lead to the former primary")
+            + "replicas, and failover is the longest time for which the endpoint may still route to the old primary")
     package static let commandLine = Self("it is a command line of redis-cli: write only the URL after -u, as rediss:// if there is --tls")
     package static let query = Self("the query is wrong: write each parameter once, as name=value, with & between them")
     package static let plusInPassword = Self("the query has a password with a +, which some clients read as a space: write it as %2B")
@@ -36,10 +36,10 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     package static let tooManyHosts = Self("it lists more than 16 hosts: list 3 or 5 of them, \(SharedSettings.inAllClients)")
     package static let repeatedHost = Self("it lists a host twice, which would count twice towards their majority: list each host once")
     package static let sentinelName = Self(
-        "it lacks the name of the primary: write redis+sentinel://host1,host2,host3/name, as in `sentinel monitor name`")
+        "it is missing the name of the primary: write redis+sentinel://host1,host2,host3/name, as in `sentinel monitor name`")
     package static let queryInName = Self("the name of the primary has a = in it: begin the query with a ?, or write = in the name as %3D")
     package static let sentinelLogin = Self(
-        "the login for Sentinels is wrong: write sentinel_password beside sentinel_username")
+        "the credentials for Sentinels are wrong: write sentinel_password alongside sentinel_username")
     package static let sentinelsWithoutTLS = Self(
         "it has sentinel_tls=false, but TLS options are set for its Sentinels: remove one of them")
     package static let clusterDatabase = Self(
@@ -79,8 +79,8 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     package static func foreignSentinel(usesTLS: Bool) -> Self {
         Self(
             "it is about Sentinels, but not in this client's form: write \(usesTLS ? "rediss" : "redis")+sentinel://HOST1,HOST2,HOST3/NAME "
-                + "with the Sentinels and the name of their primary; a database follows as /1, the servers' login precedes the hosts as "
-                + "user:password@, and the Sentinels' is ?sentinel_password=")
+                + "with the Sentinels and the name of their primary; a database follows as /1, the servers' credentials precede the hosts as "
+                + "user:password@, and the Sentinels' password is ?sentinel_password=")
     }
 
     /// The error for the nodes of a Cluster that are written in another form than this client's.
@@ -96,7 +96,7 @@ package struct NodeEndpointError: Error, Hashable, CustomStringConvertible {
     package static func unknownParameter(_ label: String) -> Self {
         Self(
             "parameter \(label) of the query is unknown: remove it, or write one of db, username, password, throwaway, failover, "
-                + "voters, accept, ca, cert, key, servername, tls and insecure; for Sentinels, write sentinel_ before a login or TLS option"
+                + "voters, accept, ca, cert, key, servername, tls and insecure; for Sentinels, write sentinel_ before a credential or TLS option"
         )
     }
 

@@ -120,7 +120,7 @@ package struct URLSpelling: Hashable, Sendable {
     var addPassword: String {
         switch role {
         case .sentinel:
-            "add it to the URL as ?sentinel_password=PASSWORD, or set REDLOCK_SENTINEL_PASSWORD: the login before the @ is for the servers"
+            "add it to the URL as ?sentinel_password=PASSWORD, or set REDLOCK_SENTINEL_PASSWORD: the credentials before the @ are for the servers"
         case .unixSocket: "add it to the URL: redis+unix://:PASSWORD@/path"
         case .host, .sentinelPrimary, .clusterNode: "add it to the URL: \(scheme(kind)):PASSWORD@host"
         }
@@ -128,7 +128,7 @@ package struct URLSpelling: Hashable, Sendable {
 
     /// What messages call the settings that hold the server's login.
     var login: String {
-        role == .sentinel ? "sentinel_password or REDLOCK_SENTINEL_PASSWORD" : "the login before the URL's @ or REDLOCK_PASSWORD"
+        role == .sentinel ? "sentinel_password or REDLOCK_SENTINEL_PASSWORD" : "the credentials before the URL's @ or REDLOCK_PASSWORD"
     }
 
     // MARK: TLS options
@@ -180,7 +180,7 @@ package struct URLSpelling: Hashable, Sendable {
         case .sentinel: "remove sentinel_servername, so that each Sentinel is verified under its own name"
         case _ where serverName != nil: "remove servername, so that each server is verified under its own name"
         case .sentinelPrimary:
-            "let the Sentinels name each server as its certificate does (sentinel resolve-hostnames yes, sentinel announce-hostnames yes, "
+            "let the Sentinels report each server as its certificate does (sentinel resolve-hostnames yes, sentinel announce-hostnames yes, "
                 + "and names in sentinel monitor and replica-announce-ip)"
         case .host, .unixSocket, .clusterNode:
             "list and announce each node under a name in its certificate (cluster-announce-hostname, "

@@ -17,7 +17,7 @@ extension WitnessReport {
     {
         if case .error(let text)? = replies.first { throw Self.clusterFault(text, of: spelling) }
         let view = ClusterView(replies.first?.text ?? "")
-        guard let myself = view.myself else { throw NodeFault(.protocolViolation, "does not answer as a Cluster node does") }
+        guard let myself = view.myself else { throw NodeFault(.protocolViolation, "does not respond as a Cluster node does") }
         guard let owner = view.owner(ofSlot: slot) else {
             throw NodeFault(
                 .notServing, "knows no owner of hash slot \(slot); check the Cluster with `redis-cli --cluster check HOST:PORT`")

@@ -29,7 +29,7 @@ struct LookupStart {
         guard isOfEarlierDNSQuery, now >= instant + validity else { return }
         throw NodeFault(
             .notConnected,
-            "has a name that the DNS took more than \(validity) to resolve, so the answer may be out of date; "
+            "has a name that the DNS took more than \(validity) to resolve, so the result may be out of date; "
                 + "check the name servers of this machine")
     }
 }

@@ -31,10 +31,10 @@ extension NodeEndpoint {
         let detail =
             switch failover?.discovery {
             case .sentinel?:
-                "is a replica; if that outlasts a failover, the Sentinels monitor the wrong server: "
+                "is a replica; if that lasts longer than a failover, the Sentinels monitor the wrong server: "
                     + "follow \"Replace or re-point Sentinels\" in the runbook"
             case .cluster?: "is a replica, because a failover is under way"
-            case .address?, nil: "leads to a replica at \(address.text): a failover is under way, or this is the address for readers"
+            case .address?, nil: "routes to a replica at \(address.text): a failover is under way, or this is the endpoint for readers"
             }
         return NodeFault(.notServing, detail, symptoms: [.replica])
     }

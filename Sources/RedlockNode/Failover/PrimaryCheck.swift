@@ -9,7 +9,7 @@ struct PrimaryCheck {
     /// Throws unless `server` is a primary, and the one that the witnesses have named. In a Cluster, the server itself
     /// must also agree that it owns the hash slot.
     func requirePrimary(_ server: ServerIdentity, at location: PrimaryLocation) throws(NodeFault) {
-        let otherServer = NodeFault(.notConnected, "leads to another server than the one that was named")
+        let otherServer = NodeFault(.notConnected, "routes to a different server than the one that was reported")
         if case .process(let runID)? = location.id, runID != server.runID { throw otherServer }
         if case .clusterNode(let id)? = location.id, let other = ClusterView(server.clusterNodes?.text ?? "").myself, other.id != id {
             throw otherServer

@@ -48,7 +48,7 @@ extension WitnessReport {
         return address
     }
 
-    private static let malformedSentinel = NodeFault(.protocolViolation, "does not answer as a Sentinel does")
+    private static let malformedSentinel = NodeFault(.protocolViolation, "does not respond as a Sentinel does")
 
     private static func sentinelFault(_ text: String, name: String, of spelling: URLSpelling) -> NodeFault {
         let shown = NodeFault.safe(text)

@@ -16,7 +16,7 @@ struct SentinelWatch {
         sentinelIDs[address] = (known.filter { $0 != id } + [id]).suffix(Self.mostRememberedIDs)
         guard known.contains(id), !hasWarnedOfSharedName else { return nil }
         hasWarnedOfSharedName = true
-        return "lists \(address.text), which leads to several Sentinels in turn, so two clients can hold one lock when those disagree; "
+        return "lists \(address.text), which routes to several Sentinels in turn, so two clients can hold one lock when those disagree; "
             + "list each Sentinel under a name of its own, in Kubernetes the pods of a headless Service, \(SharedSettings.inAllClients)"
     }
 }

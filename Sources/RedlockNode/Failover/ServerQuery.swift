@@ -46,7 +46,7 @@ final class ServerQuery: NodeLinkOwner {
         } else {
             let hint = link.connection?.connectTimeoutHint ?? ""
             let symptom = link.connection?.silence ?? .silent
-            finish(.failure(NodeFault(.notConnected, "did not answer within \(timeout)\(hint)", causes: [.silence], symptoms: [symptom])))
+            finish(.failure(NodeFault(.notConnected, "did not respond within \(timeout)\(hint)", causes: [.silence], symptoms: [symptom])))
         }
     }
 

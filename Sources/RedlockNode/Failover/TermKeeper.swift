@@ -148,7 +148,8 @@ final class TermKeeper {
         readMarker(with: TermMarker.command(recording: term, evidence, prefix: prefix), on: connection) { result in
             switch result {
             case .success(let reading) where reading.marker.term == term: completion(reading)
-            case .success: connection.end(NodeFault(.protocolViolation, "returns another term marker than the one that it stored"))
+            case .success:
+                connection.end(NodeFault(.protocolViolation, "returns a different record of its primary than the one that it stored"))
             case .failure(let fault): connection.end(fault)
             }
         }
@@ -406,8 +407,8 @@ extension TermReading {
         throws(NodeFault)
     {
         for case .error(let text) in [marker, time] { throw NodeFault(errorReply: text, of: spelling) }
-        guard let marker = marker.text.flatMap(TermMarker.init) else { throw NodeFault(.notServing, "has lost its term marker") }
-        guard let serverTime = time.serverTime else { throw NodeFault(.protocolViolation, "does not answer TIME as Redis does") }
+        guard let marker = marker.text.flatMap(TermMarker.init) else { throw NodeFault(.notServing, "has lost its record of the primary") }
+        guard let serverTime = time.serverTime else { throw NodeFault(.protocolViolation, "does not respond to TIME as Redis does") }
         self.init(marker: marker, serverTime: serverTime, askedAt: askedAt, answeredAt: answeredAt)
     }
 }

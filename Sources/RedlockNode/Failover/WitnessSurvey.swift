@@ -35,7 +35,7 @@ package struct WitnessSurvey: Sendable {
         let dissent = dissent
         guard primary != nil, !dissent.isEmpty else { return nil }
         let statements = dissent.map { "\($0.witness.text) \($0.statement)" }
-        return "\(dissent.count) of its \(answers.count) listed \(noun) \(dissent.count == 1 ? "does" : "do") not name the primary, "
+        return "\(dissent.count) of its \(answers.count) listed \(noun) \(dissent.count == 1 ? "does" : "do") not report the primary, "
             + "so \(spare == 0 ? "no" : "only \(spare)") more may fail: \(statements.joined(separator: "; "))"
     }
 
@@ -51,7 +51,7 @@ extension WitnessAnswer {
     /// What the witness says, as the rest of a sentence that begins with its address.
     package var statement: String {
         switch result {
-        case .success(let report): "names \(report.primary.addresses[0].text) in epoch \(report.primary.epoch)"
+        case .success(let report): "reports \(report.primary.addresses[0].text) in epoch \(report.primary.epoch)"
         case .failure(let fault): fault.detail
         }
     }

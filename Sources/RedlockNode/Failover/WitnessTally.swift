@@ -114,18 +114,18 @@ struct WitnessTally {
     private var fault: NodeFault {
         let details = answers.map { answer in
             switch answer.result {
-            case .success(let report): "\(answer.witness.text) names \(report.primary.addresses[0].text) in epoch \(report.primary.epoch)"
+            case .success(let report): "\(answer.witness.text) reports \(report.primary.addresses[0].text) in epoch \(report.primary.epoch)"
             case .failure(let fault): "\(answer.witness.text) \(fault.detail)"
             }
         }
         let reportCount = answers.count { $0.report != nil }
         let cause =
             if reportCount >= majority {
-                "its \(failover.witnessNoun) disagree about the primary; if that outlasts a failover, correct those that are wrong"
+                "its \(failover.witnessNoun) disagree about the primary; if that lasts longer than a failover, correct those that are wrong"
             } else if witnesses.count == 1 {
-                "the host in its URL names none"
+                "the host in its URL reports none"
             } else {
-                "only \(reportCount) of its \(witnesses.count) listed \(failover.witnessNoun) name one, and \(majority) must agree"
+                "only \(reportCount) of its \(witnesses.count) listed \(failover.witnessNoun) report one, and \(majority) must agree"
             }
         // Missing permissions keep their kind, because waiting does not cure them.
         let faults = results.compactMap { if case .failure(let fault)? = $0 { fault } else { nil } }

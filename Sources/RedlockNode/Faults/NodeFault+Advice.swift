@@ -11,7 +11,7 @@ extension NodeFault {
     /// The advice only names the procedure, because a restart without its other steps can also erase the node's data.
     package static let formerReplicaAdvice =
         "follow \"A node was a replica\" in the runbook before any restart; "
-        + "or, if its address follows the primary, add ?failover=20s to its URL, \(SharedSettings.inAllClients)"
+        + "or, if its endpoint follows the primary, add ?failover=20s to its URL, \(SharedSettings.inAllClients)"
 
     /// What comes before any advice to turn eviction off, because a cache without eviction fills up and refuses all writes.
     package static let cacheAdvice = "if it is also a cache, give the locks another server, \(SharedSettings.inAllClients)"
@@ -21,7 +21,7 @@ extension NodeFault {
 extension URLSpelling {
     /// The advice for a primary with replicas behind a plain URL.
     package var replicatedAdvice: String {
-        "if its address follows the primary, add ?failover=20s to its URL; under Sentinel, write \(sentinelURL); "
+        "if its endpoint follows the primary, add ?failover=20s to its URL; under Sentinel, write \(sentinelURL); "
             + "do either \(SharedSettings.inAllClients)"
     }
 
@@ -36,8 +36,8 @@ extension URLSpelling {
     /// The advice for a server that is a replica.
     package var replicaAdvice: String {
         if isOneOfSeveral { return "a failover is under way, and the client looks for the new primary" }
-        if failsOver { return "a failover is under way, or this is the address for readers" }
-        return "use the primary's URL, with ?failover=20s if that address follows the primary, \(SharedSettings.inAllClients)"
+        if failsOver { return "a failover is under way, or this is the endpoint for readers" }
+        return "use the primary's URL, with ?failover=20s if that endpoint follows the primary, \(SharedSettings.inAllClients)"
     }
 
     /// The advice for a server that hangs up during the handshake, as twemproxy does at a command that it does not

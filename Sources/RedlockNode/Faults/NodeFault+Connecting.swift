@@ -78,7 +78,7 @@ extension NodeFault {
             hasShownCertificate
             ? "it may want a client certificate (\(spelling.clientCertificate))"
             : "check its ciphers, and that its key is RSA, ECDSA or Ed25519"
-        return "it has refused the handshake, and only its log says why; \(guess)"
+        return "it has rejected the handshake, and only its log shows why; \(guess)"
     }
 
     /// Extracts the reason code from a BoringSSL message, where it stands between error numbers and a source path.

@@ -90,7 +90,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package func hash(into hasher: inout Hasher) { hasher.combine(detail) }
 
     static let hungUp = NodeFault(.notConnected, "closed the connection", symptoms: [.hangsUp])
-    static let loggedOut = NodeFault(.notConnected, "has ended the login of a connection (NOAUTH); logging in again")
+    static let loggedOut = NodeFault(.notConnected, "no longer accepts a connection as authenticated (NOAUTH); authenticating again")
     static let tooBusy = NodeFault(.tooBusy, "is not connected yet, because this machine is too busy")
 
     package var description: String { detail }
@@ -163,19 +163,19 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "LOADING": self.init(.notServing, "is still loading its data (\(shown)); it votes when that is done", symptoms: [.loading])
         case "READONLY": self.init(.notServing, "is a read-only replica (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
         case "MASTERDOWN":
-            self.init(.notServing, "is a replica without its master (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
+            self.init(.notServing, "is a replica without its primary (\(shown)); \(spelling.replicaAdvice)", symptoms: [.replica])
         case "OOM": self.init(.notServing, "is out of memory (\(shown)); raise maxmemory", symptoms: [.outOfMemory])
-        case "MISCONF": self.init(.notServing, "refuses writes because it cannot save (\(shown)); check its disk and its log")
+        case "MISCONF": self.init(.notServing, "rejects writes because it cannot save (\(shown)); check its disk and its log")
         case "NOREPLICAS" where spelling.failsOver:
             self.init(
                 .notServing,
-                "refuses writes because too few replicas follow it (\(shown)); start a replica; "
+                "rejects writes because too few replicas follow it (\(shown)); start a replica; "
                     + "or, if no other data needs one, lower min-replicas-to-write on all servers",
                 causes: [.tooFewReplicas])
         case "NOREPLICAS":
             self.init(
                 .notServing,
-                "refuses writes because too few replicas follow it (\(shown)); if no other data needs a replica, "
+                "rejects writes because too few replicas follow it (\(shown)); if no other data needs a replica, "
                     + "CONFIG SET min-replicas-to-write 0, and write the same to redis.conf",
                 causes: [.tooFewReplicas])
         case "BUSY": self.init(.notServing, "is busy running a script (\(shown))")
@@ -195,17 +195,17 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case "ERR" where text.hasPrefix("ERR Error running script") && shown.contains("ERR syntax error"):
             self.init(
                 .notServing,
-                "runs a Redis older than 6.2, which lacks commands that shared locks need (ERR syntax error in a script); "
+                "runs a Redis older than 6.2, which is missing commands that read-write locks need (ERR syntax error in a script); "
                     + "upgrade it to Redis 6.2 or later, or to Valkey (\"Restart a node\" in the runbook)")
         case "COUNTER":
             self.init(
                 .notServing,
                 "has a fencing counter for this lock that is too large to increase (2^53 or more); lock without fencing, or delete the "
-                    + "lock's key redlock.fence:… on every node and let the protected storage accept smaller tokens")
+                    + "lock's key redlock.fence:… on every node and let your data store accept smaller tokens")
         case "CROSSSLOT":
             self.init(
                 .notServing,
-                "runs in Cluster mode, which cannot keep a lock beside its fencing counter (\(shown)); "
+                "runs in Cluster mode, which cannot keep a lock alongside its fencing counter (\(shown)); "
                     + "\(spelling.clusterAdvice), or lock without fencing tokens")
         case "MOVED" where spelling.role == .clusterNode:
             self.init(.notServing, "no longer owns the locks' hash slot (\(shown)); the client looks for the new owner")
@@ -217,7 +217,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
             self.init(
                 .notServing, "is in a Cluster that is down (\(shown)); check it with `redis-cli --cluster check HOST:PORT`",
                 symptoms: [.clusterDown])
-        default: self.init(.notServing, "answered with an error (\(shown))")
+        default: self.init(.notServing, "responded with an error (\(shown))")
         }
     }
 

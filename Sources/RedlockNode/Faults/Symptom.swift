@@ -60,12 +60,12 @@ package struct Symptom: Hashable, Sendable {
 
     // MARK: Common symptoms
 
-    package static let silent = Symptom("does not answer", plural: "do not answer")
+    package static let silent = Symptom("does not respond", plural: "do not respond")
     package static let refusesConnections = Symptom("refuses connections", plural: "refuse connections")
     static let hangsUp = Symptom("has closed the connection", plural: "have closed their connections")
     static let replica = Symptom("is a replica, as during a failover", plural: "are replicas, as during a failover")
     static let loading = Symptom("is loading its data", plural: "are loading their data", remedy: .step("wait"))
-    static let clusterDown = Symptom("says that the Cluster is down", plural: "say that the Cluster is down")
+    static let clusterDown = Symptom("reports that the Cluster is down", plural: "report that the Cluster is down")
     static let outOfMemory = Symptom("is out of memory", plural: "are out of memory", remedy: .step("raise maxmemory"))
 }
 

@@ -45,7 +45,7 @@ extension NodeClient {
     /// The fault to report while the limit of unanswered requests is reached; nil below the limit.
     var overloadFault: NodeFault? {
         guard let connection, connection.pipeline.load >= flowControl.limit else { return nil }
-        return NodeFault(.overloaded, "has \(flowControl.limit) requests unanswered and gets no more until it answers")
+        return NodeFault(.overloaded, "has \(flowControl.limit) requests unanswered and gets no more until it responds")
     }
 
     private var connection: NodeConnection? { session?.connection }

@@ -56,7 +56,7 @@ package final class ClientCensus {
                 let census = ClientCensus(over: link, prefix: prefix, timeout: timeout * 2, isListLong: true)
                 census.whenOver { list in
                     if let list, census.fault == nil { return continuation.resume(returning: .success(list)) }
-                    continuation.resume(returning: .failure(census.fault ?? link.fault ?? NodeFault(.timedOut, "did not answer in time")))
+                    continuation.resume(returning: .failure(census.fault ?? link.fault ?? NodeFault(.timedOut, "did not respond in time")))
                 }
             }
         }

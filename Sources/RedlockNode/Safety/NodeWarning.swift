@@ -27,12 +27,12 @@ package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
     }
 
     package static let throwaway = NodeWarning(
-        .throwaway, risk: "can give a lock twice if it restarts",
+        .throwaway, risk: "can grant a lock twice if it restarts",
         remedy: "remove throwaway=true in production, \(SharedSettings.inAllClients)")
 
     /// No setting of the server clears this warning, because a client cannot see whether a restart will bring back every write.
     static let quarantineOff = NodeWarning(
-        .persistence, risk: "can give a lock twice if it restarts, because the quarantine is off",
+        .persistence, risk: "can grant a lock twice if it restarts, because the quarantine is off",
         remedy: "turn the quarantine on, \(SharedSettings.inAllClients)")
 
     package var description: String { "\(risk); \(remedy)" }

@@ -46,7 +46,7 @@ enum PauseCause {
     private var shortcut: String? {
         switch self {
         case .start: "for a development server (never in production), add ?throwaway=true to its URL"
-        case .firstTerm: "if the node is new, `redlock doctor` says how to skip the wait"
+        case .firstTerm: "if the node is new, `redlock doctor` shows how to skip the wait"
         case .restart, .unknownUptime, .newReplicationID, .rerouting, .clockStep, .laterTerm, .eviction, .flush, .statisticsReset: nil
         }
     }
@@ -68,11 +68,11 @@ enum PauseCause {
         case .unknownUptime: "its uptime is unknown, so it may have just started and forgotten locks that are still held"
         case .newReplicationID: "its replication id has changed, so it may have been a replica and lost locks that are still held"
         case .rerouting:
-            "it now routes to another server, which may lack locks that are still held; "
-                + "if its address follows the primary, add ?failover=20s to its URL, \(SharedSettings.inAllClients)"
+            "it now routes to another server, which may be missing locks that are still held; "
+                + "if its endpoint follows the primary, add ?failover=20s to its URL, \(SharedSettings.inAllClients)"
         case .clockStep: "its clock was set forward, so it may have ended locks that are still held"
-        case .firstTerm: "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
-        case .laterTerm: "it has failed over or restarted, and may lack locks that are still held"
+        case .firstTerm: "no client has used it before, or it has lost its data; if it is new, `redlock doctor` shows how to skip the wait"
+        case .laterTerm: "it has failed over or restarted, and may be missing locks that are still held"
         case .eviction:
             "it has evicted keys, and may have lost locks that are still held; each eviction starts the pause again, so "
                 + "\(NodeFault.cacheAdvice); otherwise set maxmemory-policy to noeviction"

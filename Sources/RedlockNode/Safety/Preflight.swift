@@ -10,11 +10,11 @@ package enum Preflight {
         if server.flavour == "garnet" {
             return NodeFault(
                 .unfit,
-                "is Garnet, which may run two scripts at once and so give one lock to two clients; "
+                "is Garnet, which may run two scripts simultaneously and so grant one lock to two clients; "
                     + "use Redis or Valkey, \(SharedSettings.inAllClients)")
         }
         if server.role == "slave", server.failsOver {
-            return NodeFault(.unfit, "leads to a replica: a failover is under way, or this is the address for readers")
+            return NodeFault(.unfit, "routes to a replica: a failover is under way, or this is the endpoint for readers")
         }
         if server.role == "slave", server.mode == "cluster" {
             return NodeFault(.unfit, "is a replica in a Redis Cluster; \(server.spelling.clusterAdvice)")
@@ -25,21 +25,21 @@ package enum Preflight {
         if server.role == "unknown" {
             return NodeFault(
                 .unfit,
-                "does not say in INFO whether it is a primary or a replica (role unknown); "
+                "does not report in INFO whether it is a primary or a replica (role unknown); "
                     + "use a Redis or Valkey server that clients reach without a proxy, \(SharedSettings.inAllClients)")
         }
         // KeyDB's active replicas copy each other's keys, so a rollback would delete the holder's key on other nodes.
         if server.role != "master" {
             return NodeFault(
                 .unfit,
-                "is not a master, so another server may change its locks (role \(NodeFault.safe(server.role))); "
+                "is not a primary, so another server may change its locks (role \(NodeFault.safe(server.role))); "
                     + "use the URL of an independent server, \(SharedSettings.inAllClients)")
         }
         if server.mode == "cluster" && server.clusterNodes == nil && server.servedSlots != ClusterSlots.count {
-            let served = server.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" } ?? "does not say which slots it serves"
+            let served = server.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" } ?? "does not report which slots it serves"
             return NodeFault(
                 .unfit,
-                "is a node of a Redis Cluster and \(served): another node would answer for some locks; \(server.spelling.clusterAdvice)"
+                "is a node of a Redis Cluster and \(served): another node would serve some locks; \(server.spelling.clusterAdvice)"
             )
         }
         return nil
@@ -122,7 +122,7 @@ package enum Preflight {
             .replication,
             risk: "hides its replication id (master_replid in INFO), so clients may not see a failback to the same server process, "
                 + "after which two can hold one lock",
-            remedy: "make sure that a former primary is restarted before it becomes the primary again", acceptance: .hiddenReplication)
+            remedy: "make sure that an old primary is restarted before it becomes the primary again", acceptance: .hiddenReplication)
     }
 
     /// The warning about an impossible uptime. A node that fails over gets none, because its pause does not use the uptime.
@@ -139,7 +139,7 @@ package enum Preflight {
     private static func modeWarning(about server: ServerIdentity) -> NodeWarning? {
         guard server.mode == "cluster", server.clusterNodes == nil else { return nil }
         return NodeWarning(
-            .mode, risk: "runs in Cluster mode, where slots and masters move and a lock's key and its fencing counter must share a slot",
+            .mode, risk: "runs in Cluster mode, where slots and primaries move and a lock's key and its fencing counter must share a slot",
             remedy: "use a standalone server, or \(server.spelling.clusterAdvice)")
     }
 }

@@ -29,7 +29,7 @@ package struct SettingsMismatch: Sendable, CustomStringConvertible {
         case .database:
             "another client uses another database, so the two do not exclude each other; "
                 + "if they should, correct the URL, \(SharedSettings.inAllClients)"
-        case .hosts: "another client names other hosts, which is safe if they are the same servers; run `redlock doctor`"
+        case .hosts: "another client lists other hosts, which is safe if they are the same servers; run `redlock doctor`"
         }
     }
 

@@ -81,7 +81,7 @@ extension SharedSettings {
     }
 
     private static func text(ofFailovers delays: [Int]) -> String {
-        guard !delays.isEmpty else { return "a plain URL" }
+        guard !delays.isEmpty else { return "a standalone URL" }
         let kinds = Set(delays).sorted().map { delay -> String in
             let value = delay.isMultiple(of: 1000) ? "\(delay / 1000)s" : "\(delay)ms"
             let kind = delay == 0 ? "a Sentinel or Cluster URL (or ?failover=0s)" : "?failover=\(value)"

@@ -158,7 +158,7 @@ extension ServerIdentity {
             guard let version = info["\(field)_version"] else { continue }
             return NodeFault(
                 .unfit,
-                "is \(product) \(NodeFault.safe(version)), whose INFO lacks run_id or uptime, so clients cannot tell when it has "
+                "is \(product) \(NodeFault.safe(version)), whose INFO is missing run_id or uptime, so clients cannot tell when it has "
                     + "restarted or failed over and forgotten locks; \(remedy)")
         }
         return NodeFault(

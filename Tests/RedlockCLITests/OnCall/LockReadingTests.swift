@@ -69,7 +69,7 @@ struct LockReadingTests {
         let open = LockReading("x", onAll: .sharing(["a", "b"]))
         #expect(open.obstacle(toReader: true) == nil && open.obstacle(toReader: false) == "the lock on x is shared by a, b")
         let closed = LockReading("x", onAll: .sharing(["a"], waiters: [Waiter("r", wantsToRead: true), Waiter("w")]))
-        #expect(closed.obstacle(toReader: true) == "the lock on x is shared by a, and takes no new reader while w waits to write")
+        #expect(closed.obstacle(toReader: true) == "the lock on x is shared by a, and accepts no new reader while w waits to write")
     }
 
     @Test func `the question and the result of a forced release name all readers`() {

@@ -45,9 +45,9 @@ extension EndToEnd {
                 for (program, cause) in cases {
                     for command in [["status"], ["doctor"], ["watch", "--count", "1"]] {
                         let text = try await program.start(command).end.text
-                        #expect(!text.contains("no node answers"), "\(text)")
-                        #expect(text.contains(cause) && text.lowercased().contains("no lock can be taken"), "\(text)")
-                        #expect(!text.contains(/may not take locks|lacks a permission/), "\(text)")
+                        #expect(!text.contains("no node responds"), "\(text)")
+                        #expect(text.contains(cause) && text.lowercased().contains("no lock can be acquired"), "\(text)")
+                        #expect(!text.contains(/may not acquire locks|is missing a permission/), "\(text)")
                     }
                 }
             }
@@ -57,13 +57,13 @@ extension EndToEnd {
             try await withRedisFleet(3) { fleet in
                 let program = try await user(Self.readOnly, on: fleet.servers)
                 let healthy = try await program("status")
-                #expect(healthy.status == 69 && healthy.text.ranges(of: /:\d+ answers \d/).count == 3, "\(healthy)")
-                #expect(healthy.text.ranges(of: "a node that \"answers\" does not allow this user").count == 1, "\(healthy)")
+                #expect(healthy.status == 69 && healthy.text.ranges(of: /:\d+ responds \d/).count == 3, "\(healthy)")
+                #expect(healthy.text.ranges(of: "a node that \"responds\" does not allow this user").count == 1, "\(healthy)")
                 #expect(try await program("status", "--json")["nodes.state"] == ["unfit", "unfit", "unfit"])
 
                 for index in [1, 2] { await fleet[index].kill() }
                 let outage = try await program("status").text
-                #expect(outage.contains("at most 1 votes, the quorum is 2: no lock can be taken"), "\(outage)")
+                #expect(outage.contains("at most 1 votes, the quorum is 2: no lock can be acquired"), "\(outage)")
                 #expect(!outage.contains("no vote") && !healthy.text.contains("no vote"), "\(outage)")
                 #expect(try await program("doctor").text.contains("at most 1 of 3 nodes can vote"))
             }
@@ -86,10 +86,10 @@ extension EndToEnd {
             try await withRedisFleet(3) { fleet in
                 let program = try await user("-@all", on: fleet.servers)
                 let report = try await program("doctor").text
-                #expect(report.contains("this user may not run the checks") && !report.contains("no node answers"), "\(report)")
+                #expect(report.contains("this user may not run the checks") && !report.contains("no node responds"), "\(report)")
                 #expect(try await !program("status").text.contains("no vote"))
                 for index in [1, 2] { await fleet[index].kill() }
-                #expect(try await program("doctor").text.contains("only 1 of 3 nodes answer"))
+                #expect(try await program("doctor").text.contains("only 1 of 3 nodes respond"))
             }
         }
     }

@@ -70,8 +70,8 @@ struct ACLUser {
         for (command, status) in [("status", 69), ("doctor", 2)] as [(String, Int32)] {
             let result = try await program(command)
             let text = result.output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-            #expect(result.status == status && text.contains("this user may not take locks"), "\(result)")
-            #expect(!text.contains("ok writes") && !text.contains(/(vote|\d): no lock can be taken/), "\(result)")
+            #expect(result.status == status && text.contains("this user may not acquire locks"), "\(result)")
+            #expect(!text.contains("ok writes") && !text.contains(/(vote|\d): no lock can be acquired/), "\(result)")
         }
         holder.signal(SIGTERM)
         #expect(await holder.end.status == 143, "the reader has kept its lock")

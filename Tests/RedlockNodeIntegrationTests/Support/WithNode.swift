@@ -51,7 +51,7 @@ func faultOfConnecting(to url: String, options: NodeClientOptions = .test) async
 extension NodeFault {
     /// Whether connecting to a silent server has timed out. A process that was stalled meanwhile blames its own machine, so
     /// `ImpatienceTests` tells the two apart, in virtual time.
-    var isConnectTimeout: Bool { detail.hasSuffix("it accepts connections and does not answer") || kind == .tooBusy }
+    var isConnectTimeout: Bool { detail.hasSuffix("it accepts connections and does not respond") || kind == .tooBusy }
 }
 
 struct UnexpectedlyUp: Error { let url: String }

@@ -93,7 +93,7 @@ import Testing
                     return 1
                 }
             }
-            #expect(error?.code == .lost && error?.description.contains("finished after the end of validity") == true)
+            #expect(error?.code == .lost && error?.description.contains("finished after the lease had expired") == true)
             #expect(redlock.statistics.lost == 1)
             try await redlock.withLock("r", ttl: .seconds(5), waiting: .seconds(20)) { _ in }
         }

@@ -37,7 +37,7 @@ struct LossReasonTests {
             let loss = await lease.waitForLoss()
             #expect(loss == .unreachable)
             let reason = loss?.description ?? ""
-            #expect(fleet.urls.contains { reason.contains("not extended, because \($0)") } && reason.contains("out of memory"), "\(reason)")
+            #expect(fleet.urls.contains { reason.contains("not renewed, because \($0)") } && reason.contains("out of memory"), "\(reason)")
             await fleet.complain(nil)
             await lease.release()
             await redlock.shutdown()

@@ -396,7 +396,7 @@ struct LockTypesTests {
                 }
             }
             await fleet.advance(by: .seconds(2))
-            #expect(log.count("term begins") == 2 && log.count("term has ended") == 1)
+            #expect(log.count("has become the leader") == 2 && log.count("no longer the leader") == 1)
             await fleet.take("scheduler")
             await fleet.advance(by: .seconds(6))
             await fleet.free("scheduler")
@@ -405,8 +405,8 @@ struct LockTypesTests {
             try await leader.value
             await redlock.shutdown()
 
-            let lines = log.lines.filter { $0.hasPrefix("info a leader's term") && $0.contains("scheduler") }
-            let expected = tokens.withLock { $0 }.flatMap { [("begins", $0), ("has ended", $0)] }
+            let lines = log.lines.filter { $0.hasPrefix("info this client") && $0.contains("scheduler") }
+            let expected = tokens.withLock { $0 }.flatMap { [("has become the leader", $0), ("is no longer the leader", $0)] }
             #expect(lines.count == 6 && expected.count == 6, "\(lines)")
             for (line, (event, token)) in zip(lines, expected) { #expect(line.contains(event) && line.contains("token \(token)")) }
         }

@@ -34,7 +34,7 @@ import Testing
                     try await redlock.withLock("r", ttl: .seconds(10)) { _ in }
                 }
             }
-            #expect(upgrade?.code == .nested && upgrade?.message.contains("cannot have it alone") == true)
+            #expect(upgrade?.code == .nested && upgrade?.message.contains("cannot hold it exclusively") == true)
             // Nesting is allowed for a different resource.
             try await redlock.withLock("r", ttl: .seconds(10)) { _ in try await redlock.withLock("s", ttl: .seconds(10)) { _ in } }
         }
@@ -53,7 +53,7 @@ import Testing
             let error = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r") { try await Task { try await redlock.withLock("r", waiting: .zero) {} }.value }
             }
-            #expect(error?.code == .nested && error?.message.contains("if its body waits for this call") == true)
+            #expect(error?.code == .nested && error?.message.contains("if its closure waits for this call") == true)
             // What is locked in between does not hide who waits for whom. This would take an hour.
             let indirect = await #expect(throws: RedlockError.self) {
                 try await redlock.withLock("r") {

@@ -45,7 +45,7 @@ import Testing
                 }
                 return await group.reduce(into: [String]()) { messages, message in if let message { messages.append(message) } }
             }
-            #expect(messages.contains { $0.contains("too many requests wait for the nodes' answers") }, "\(messages.first ?? "no error")")
+            #expect(messages.contains { $0.contains("too many requests wait for the nodes' responses") }, "\(messages.first ?? "no error")")
             await redlock.shutdown()
         }
     }

@@ -96,12 +96,12 @@ import Testing
 
     @Test func `a write without a token is refused and says what to do`() {
         let error = #expect(throws: StaleFencingToken.self) { try FencingGuard().write("r", fencingToken: 0) {} }
-        #expect(error?.description.hasSuffix("without a fencing token; take the lock exclusively, and with fencing") == true)
+        #expect(error?.description.hasSuffix("without a fencing token; acquire the lock exclusively, and with fencing") == true)
     }
 
     @Test func `a refusal states the two tokens, and guesses no cause`() {
         let error = StaleFencingToken(resource: "r", token: 33, largest: 34)
-        #expect(error.description == #"the access to "r" with fencing token 33 is refused: 34 has been seen"#)
+        #expect(error.description == #"the access to "r" with fencing token 33 is rejected: 34 has been seen"#)
     }
 
     @Test func `a write that fails still raises the fence`() throws {

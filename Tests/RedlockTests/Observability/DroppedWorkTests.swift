@@ -122,7 +122,7 @@ import Testing
             #expect(await fleet.nodes(holding: "scheduler") >= 2)
             if byShutdown { await redlock.shutdown() } else { leader.cancel() }
             _ = await leader.result
-            #expect(log.count("leader") == log.count("info a leader's term"))
+            #expect(log.count("leader") == log.count("info this client"))
         }
     }
 }

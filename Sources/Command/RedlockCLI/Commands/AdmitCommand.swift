@@ -118,7 +118,7 @@ struct AdmitCommand: AsyncParsableCommand {
         let start = admission.awaitsFirstClient ? " after the next client has connected" : ""
         let wait = admission.longestQuarantine.map { $0.countdown + start }
         guard Confirmation.isPossible else {
-            let advice = wait.map { "wait \($0)" } ?? "do what redlock doctor says about those that were replicas"
+            let advice = wait.map { "wait \($0)" } ?? "follow the advice of redlock doctor for those that were replicas"
             let condition =
                 admission.endsPauseAfterKeyLoss
                 ? "no client still holds a lock that the servers have lost" : "the servers are new and replace no others"
@@ -128,8 +128,8 @@ struct AdmitCommand: AsyncParsableCommand {
             return admission.riskSigns + ["nothing was admitted; \(advice)\(override)"]
         }
         let question =
-            "These signs say that locks were given before. Servers that restarted\(admission.endsPauseAfterKeyLoss ? " or lost keys" : "") "
-            + "may have forgotten them, and can then give them to a second holder."
+            "These signs show that locks were granted before. Servers that restarted\(admission.endsPauseAfterKeyLoss ? " or lost keys" : "") "
+            + "may have forgotten them, and can then grant them to a second holder."
             + (wait.map { " Without admission they vote in \($0)." } ?? "")
         let lines = (admission.riskSigns + [question]).flatMap { wrapped($0, width: Terminal.error.size.columns) }
         return Confirmation.ask(lines, for: "admit") ? nil : ["not confirmed; nothing was admitted"]
@@ -202,7 +202,7 @@ struct Admission: Sendable {
         // A new server may have been flushed while it was set up, so a loss that no client has noticed during a quarantine is no sign.
         let losses = candidates.sorted { $0.key < $1.key }.compactMap { index, status -> String? in
             guard let loss = status.keyLoss, !status.hasUnrecordedLoss || status.quarantine == nil else { return nil }
-            return "\(deployment.nodes[index]) \(loss.cause.event), so it may lack locks that are still held"
+            return "\(deployment.nodes[index]) \(loss.cause.event), so it may be missing locks that are still held"
         }
         return failovers + losses + signsInResponses
     }
@@ -213,7 +213,7 @@ struct Admission: Sendable {
             case .failure(let fault): "\(node) may have locks, but cannot be asked: it \(fault.detail)"
             case .success(let lock?): "\(node) has locks, for example \(lock)"
             case .success(nil):
-                response.votingStatus?.votesForClients != false ? "\(node) votes already, so locks may have been given" : nil
+                response.votingStatus?.votesForClients != false ? "\(node) votes already, so locks may have been granted" : nil
             }
         }
     }

@@ -111,7 +111,7 @@ struct BenchCommand: AsyncParsableCommand {
     private func report(_ measured: [BenchSamples], absent: [String]) throws {
         let failure = measured.allSatisfy { $0.cycles == 0 } ? measured.compactMap(\.lastFailure).last : nil
         if let failure {
-            StandardError.log("no lock was obtained: \(failure.message)")
+            StandardError.log("no lock was acquired: \(failure.message)")
             for node in failure.nodes where node.outcome != .granted && node.reason != nil {
                 StandardError.log("  \(node)")
             }
@@ -177,7 +177,7 @@ struct BenchReport: Report {
         }
         let failed = trials.filter { !$0.failures.isEmpty }.map { trial in
             let counts = trial.failures.sorted { $0.key < $1.key }.map { "\($0.value) \($0.key)" }
-            return "not obtained with \(trial.workers) workers: \(counts.joined(separator: ", "))"
+            return "not acquired with \(trial.workers) workers: \(counts.joined(separator: ", "))"
         }
         return table.lines(width: width) + (failed + absent).flatMap { [""] + wrapped($0, width: width) }
     }

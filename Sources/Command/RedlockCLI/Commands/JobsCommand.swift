@@ -236,7 +236,7 @@ struct JobChangeReport: Report {
                 case .runNow: "a run is requested; a process that calls `every` starts it within a minute"
                 case .repair: "the record is repaired; the job runs when its next period begins, or with --run-now"
                 case .retire: "retired; \(starter) skips it until --resume"
-                case .resume: "resumed; the job runs when its schedule says so"
+                case .resume: "resumed; the job runs on its schedule"
                 case .reopen: "`redlock run --once-per` can run the job again in this period"
                 }
         case .unchanged(let record) where change == .runNow && record.cron != nil:

@@ -197,12 +197,12 @@ struct ReleaseCommand: AsyncParsableCommand {
     /// What the operator should know before confirming a forced release.
     static func warning(about lock: LockReading) -> String {
         if lock.snapshots.allSatisfy({ $0.token == nil || $0.state.cooldown != nil }) {
-            return "This ends only the cooldown. The job has run already, and can then run again at once."
+            return "This ends only the cooldown. The job has run already, and can then run again immediately."
         }
         if lock.snapshots.contains(where: \.isShared) {
-            return "This takes the lock from all these readers. Stop them first if you can: each goes on until it next extends the lock."
+            return "This takes the lock from all these readers. Stop them first if you can: each continues until it next renews the lock."
         }
-        return "Stop the holder first if you can: it goes on until it next extends the lock, or until the ttl is over. "
-            + "Only a fencing token can make the protected storage reject its writes meanwhile."
+        return "Stop the holder first if you can: it continues until it next renews the lock, or until the TTL expires. "
+            + "Only a fencing token can make your data store reject its writes meanwhile."
     }
 }

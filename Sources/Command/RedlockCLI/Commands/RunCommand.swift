@@ -200,9 +200,9 @@ struct RunCommand: ParsableCommand, Sendable {
         let contradictions = [
             (line != nil && !split.command.isEmpty, "there are two commands, in -c and after --"),
             (permits != nil && (resources.count > 1 || shared), "--permits is for one resource, and without --shared"),
-            (oncePer != nil && atLeast != nil, "--once-per and --at-least both say how long the lock stays taken"),
+            (oncePer != nil && atLeast != nil, "--once-per and --at-least both set how long the lock stays held"),
             (oncePer != nil && shared, "--once-per lets one command run, and --shared many"),
-            (atMost != nil && onLost == .ignore, "--at-most ends COMMAND, and --on-lost ignore never does"),
+            (atMost != nil && onLost == .ignore, "--at-most terminates COMMAND, and --on-lost ignore never does"),
             (
                 once && wait != nil,
                 "--try does not wait, so --wait has no meaning with it (--wait-for-nodes waits for the network)"
@@ -213,7 +213,7 @@ struct RunCommand: ParsableCommand, Sendable {
         try require(!arguments.isEmpty, "there is no command; write it after --, as in: \(Self.example(locking: resources[0]))")
         try require(
             deployment.usesScripts || !takesToken(deployment) && !shared,
-            "scripts is false in the settings, so there are no fencing tokens and no shared locks; "
+            "scripts is false in the settings, so there are no fencing tokens and no shared mode; "
                 + (shared ? "leave --shared out, or allow scripts" : "add --no-fencing, or allow scripts"))
         let maxTTL = deployment.configuration.maxTTL
         if let fault = name.flatMap(LockValue.fault) { throw ValidationError("--name \(fault)") }

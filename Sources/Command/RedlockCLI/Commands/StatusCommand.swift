@@ -31,8 +31,8 @@ struct StatusCommand: AsyncParsableCommand {
 
             For a Sentinel, Cluster or managed (failover-capable) node, the output also shows the current primary.
 
-            A read-only user can't acquire the test lock. For that user, a healthy node is shown as "answers" instead of "votes", its \
-            state in JSON is unfit, and the exit status is 69. "answers" doesn't prove that the node accepts writes.
+            A read-only user can't acquire the test lock. For that user, a healthy node is shown as "responds" instead of "votes", its \
+            state in JSON is unfit, and the exit status is 69. "responds" doesn't prove that the node accepts writes.
 
             EXAMPLES
               redlock status
@@ -98,7 +98,7 @@ struct StatusCommand: AsyncParsableCommand {
         if json {
             try StandardOutput.write([status.json(snakeCase: true)])
         } else if Terminal.output.isLive {
-            try StandardOutput.writeInPlace(status.lines(width: StandardOutput.width) + ["", "\(now)  Ctrl-C ends"])
+            try StandardOutput.writeInPlace(status.lines(width: StandardOutput.width) + ["", "\(now)  Ctrl-C quits"])
         } else {
             try StandardOutput.write(["\(now) \(status.summary)"])
         }
@@ -223,10 +223,10 @@ struct StatusReport: Report {
     func lines(width: Int) -> [String] {
         var rows = nodes
         for index in untested { rows[index].state = rows[index].roundTripUs == nil ? .unseen : .votes }
-        let denials = Set(rows.filter { $0.state == .votes }.compactMap(\.reason)).sorted().map { "a node that \"answers\" \($0)" }
+        let denials = Set(rows.filter { $0.state == .votes }.compactMap(\.reason)).sorted().map { "a node that \"responds\" \($0)" }
         let table = Table("NODE", "STATE", "RTT", "SERVER", "UPTIME", nodes: rows) { node in
             [
-                node.state == .votes && node.reason != nil ? "answers" : node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency,
+                node.state == .votes && node.reason != nil ? "responds" : node.vote, Duration.microseconds(node.roundTripUs ?? 0).latency,
                 "\(node.flavour ?? "") \(node.version ?? "")",
                 node.uptimeMs.map { Duration.milliseconds($0).text } ?? "unknown",
             ]
@@ -249,23 +249,23 @@ struct StatusReport: Report {
 
     var summary: String {
         if hasQuorum, let conflictingClient {
-            return "\(votes): a new client with these nodes can take no lock while \(conflictingClient) is running"
+            return "\(votes): a new client with these nodes cannot acquire locks while \(conflictingClient) is running"
         }
         guard !isAvailable, counts.voting + denying.count >= quorum else {
-            return "\(votes): \(isAvailable ? "locks can be taken" : "no lock can be taken")"
+            return "\(votes): \(isAvailable ? "locks can be acquired" : "no lock can be acquired")"
         }
-        let answering = NodeShare(counts.answering, of: counts.nodes).subject(of: "answer", "answers")
-        let verb = counts.voting + denyingRenewal >= quorum ? "renew" : "take"
+        let answering = NodeShare(counts.answering, of: counts.nodes).subject(of: "respond", "responds")
+        let verb = counts.voting + denyingRenewal >= quorum ? "renew" : "acquire"
         return "\(answering), but this user may not \(verb) locks; whether other users can was not tried"
     }
 
     private var votes: String {
         guard counts.nodes > 1 else {
             if counts.answering == 0 { return "the node is unreachable" }
-            return counts.voting == 1 ? "the node answers and votes" : "the node answers, but does not vote"
+            return counts.voting == 1 ? "the node responds and votes" : "the node responds, but does not vote"
         }
         let most = counts.voting + untested.count
         let voting = "\(untested.isEmpty ? "" : "at most ")\(most) \(most == 1 ? "votes" : "vote")"
-        return "\(counts.answering) of \(counts.nodes) nodes answer, \(voting), the quorum is \(quorum)"
+        return "\(counts.answering) of \(counts.nodes) nodes respond, \(voting), the quorum is \(quorum)"
     }
 }

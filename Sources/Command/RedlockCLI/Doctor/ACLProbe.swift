@@ -20,8 +20,8 @@ struct ACLPermission: Sendable, Hashable {
         case renewing = "Locks cannot be renewed there, so a holder loses its lock after one TTL."
         case releasing = "Locks cannot be released there, so each one stays held until it expires."
         case reloading = "Holders can lose their locks when the server forgets its scripts, as after SCRIPT FLUSH."
-        case waiting = "Clients cannot wait in line there, so some may wait much longer than others."
-        case sharing = "Locks cannot be shared there."
+        case waiting = "Clients cannot wait in FIFO order there, so some may wait much longer than others."
+        case sharing = "Locks cannot be acquired in shared mode there."
         case addressing = "Clients cannot see which kind of address the Cluster prefers, and may not reach a new primary."
         case detectingLosses =
             "Clients miss flushes there, and evictions from before they connected, so two clients can hold one lock."

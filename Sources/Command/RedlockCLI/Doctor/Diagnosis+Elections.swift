@@ -30,7 +30,7 @@ extension Diagnosis {
         if isPrimaryUp, !sentinel.seesPrimary {
             return (
                 "cannot reach the primary, or cannot log in to it",
-                "let the Sentinels reach the servers; if those need a login, send each Sentinel `SENTINEL SET \(name) auth-pass PASSWORD`, "
+                "let the Sentinels reach the servers; if those need credentials, send each Sentinel `SENTINEL SET \(name) auth-pass PASSWORD`, "
                     + "and auth-user for an ACL user"
             )
         }

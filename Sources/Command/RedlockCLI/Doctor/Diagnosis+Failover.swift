@@ -31,19 +31,19 @@ extension Diagnosis {
         let timing = FailoverTiming(delay: delay, longestLock: deployment.longestLock, drift: deployment.drift)
         let pause = "a new primary pauses for \(timing.pause.duration.countdown)"
         guard settings.witnesses.count >= NodeEndpoint.Failover.fewestWitnesses else {
-            let source = settings.witnesses.count < 2 ? "its address leads" : "its \(settings.witnessNoun) lead"
+            let source = settings.witnesses.count < 2 ? "its endpoint routes" : "its \(settings.witnessNoun) route"
             return Finding(
                 .failover, .ok,
-                "\(pause); it cannot be checked that \(source) to a former primary for at most \(delay.duration.text)")
+                "\(pause); it cannot be checked that \(source) to an old primary for at most \(delay.duration.text)")
         }
         let survey = failover.witnesses
         guard let named = survey.primary else {
-            return Finding.unknown(.failover, doubt: "no majority of its \(settings.witnessNoun) names one primary")
+            return Finding.unknown(.failover, doubt: "no majority of its \(settings.witnessNoun) reports the same primary")
         }
         // Of the addresses that a Cluster has for a server, a client uses one that it can reach.
         let primary = failover.status?.failover?.location.address ?? named.addresses[0]
         let tolerance = survey.spare == 0 ? "" : ", and \(survey.spare) of them may fail"
-        return Finding(.failover, .ok, "a majority of its \(settings.witnessNoun) names \(primary.text)\(tolerance); \(pause)")
+        return Finding(.failover, .ok, "a majority of its \(settings.witnessNoun) reports \(primary.text)\(tolerance); \(pause)")
     }
 
     /// Warns if a Cluster's primary was reached only because the URL lists it. Its successor may not be listed.
@@ -80,7 +80,7 @@ extension Diagnosis {
         guard let shards = node.server?.clusterNodes?.text.map(ClusterShards.init), shards.others > 0 else { return nil }
         let setting = "cluster-require-full-coverage"
         let effect = "all locks stop while any other shard has no primary"
-        let why = "A Cluster that requires full coverage refuses every key while one hash slot is not served."
+        let why = "A Cluster that requires full coverage rejects every key while one hash slot is not served."
         guard let isRequired = failover.requiresFullCoverage else {
             return Finding.unknown(.failover, "\(setting) is not known (+config|get); if it is yes, \(effect)", why: why)
         }
@@ -89,8 +89,8 @@ extension Diagnosis {
         if exposed == 0, deployment.hasVoters {
             return Finding(
                 .failover, .ok,
-                "\(setting) is yes, so all voters refuse locks from when the Cluster declares a primary failed until its replica is elected; "
-                    + "with no, the other voters go on", why: why)
+                "\(setting) is yes, so all voters reject locks from when the Cluster declares a primary failed until its replica is elected; "
+                    + "with no, the other voters continue", why: why)
         }
         guard exposed > 0 else { return Finding(.failover, .ok, "\(setting) is yes, so \(effect); each has a replica", why: why) }
         return Finding(
@@ -108,7 +108,7 @@ extension Diagnosis {
         return Finding(
             .failover, .warning, "every planned failover will pause locks, because the Cluster lists a dead primary: \(names)",
             "start it; or, if it is gone for good, send \(commands) to every other server within a minute",
-            why: "A failover is proved lossless only if every primary answers, even one without slots.")
+            why: "A failover is proved lossless only if every primary responds, even one without slots.")
     }
 
     private func shutdownFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
@@ -116,7 +116,7 @@ extension Diagnosis {
         return Finding(
             .failover, .warning, "shutdown-on-sigterm has failover, and such a failover pauses locks",
             "run CLUSTER FAILOVER on the replica before you stop a primary, and take failover out of that setting on every server",
-            why: "The former primary exits before clients can ask it whether the failover has lost anything.")
+            why: "The old primary exits before clients can ask it whether the failover has lost anything.")
     }
 
     /// Says if this machine is too far away to prove an heir, because a round trip counts as a lead of the heir's clock (F6).

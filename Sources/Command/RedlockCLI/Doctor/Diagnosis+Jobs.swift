@@ -21,7 +21,7 @@ extension Diagnosis {
             case true?: return nil
             case false?:
                 return .note(.jobs, JobPersistence.risk, JobPersistence.remedy, why: "Only an append-only file keeps the latest run.")
-            case nil: return .unknown(.jobs, doubt: "whether a restart keeps the jobs, because INFO lacks aof_enabled")
+            case nil: return .unknown(.jobs, doubt: "whether a restart keeps the jobs, because INFO is missing aof_enabled")
             }
         }
     }

@@ -20,11 +20,11 @@ extension Diagnosis {
 
     /// The server's persistence decides only how urgent the finding is. Nothing replaces the quarantine (A3).
     private static func findingWithoutQuarantine(about node: NodeFacts) -> Finding {
-        let risk = "votes at once after a restart, because the quarantine is off"
+        let risk = "votes immediately after a restart, because the quarantine is off"
         let remedy = "remove --no-quarantine (or set quarantine: true), \(SharedSettings.inAllClients)"
         if let loss = node.lossInRestart { return Finding(.persistence, .error, "\(risk), and \(loss)", remedy) }
         let hidesSyncs = node.file.syncPolicy == nil || node.file.syncsDuringRewrite == nil
-        if let doubt = node.doubtAboutRestart ?? (hidesSyncs ? "does not say how often it saves" : nil) {
+        if let doubt = node.doubtAboutRestart ?? (hidesSyncs ? "does not report how often it saves" : nil) {
             return Finding(.persistence, .warning, "\(risk), and \(doubt)", remedy)
         }
         return .note(
@@ -46,8 +46,8 @@ extension Diagnosis {
             guard node.file.isWritten == false else { return nil }
             return .note(
                 .persistence, "has failed to write or rewrite its append-only file",
-                "before it restarts, export the jobs, repair what its log names, such as a full disk, and run `BGREWRITEAOF`",
-                why: "A restart loses the jobs and other data that the file lacks.")
+                "before it restarts, export the jobs, repair what its log reports, such as a full disk, and run `BGREWRITEAOF`",
+                why: "A restart loses the jobs and other data that the file is missing.")
         }
     }
 
@@ -70,7 +70,7 @@ extension Diagnosis {
             return .note(
                 .persistence, "has had to wait for its disk (aof_delayed_fsync is \(count))",
                 "give it a faster disk if the count still rises",
-                why: "A server answers nobody while it waits for its disk, so calls can fail.")
+                why: "A server responds to nobody while it waits for its disk, so calls can fail.")
         }
     }
 
@@ -92,7 +92,7 @@ extension NodeFacts {
 
     /// What keeps the doctor from seeing whether a clean restart keeps the data, to follow the node's name; nil if nothing does.
     fileprivate var doubtAboutRestart: String? {
-        if server?.keepsAppendOnlyFile == nil || file.isWritten == nil { return "does not say whether it saves its data (in INFO)" }
+        if server?.keepsAppendOnlyFile == nil || file.isWritten == nil { return "does not report whether it saves its data (in INFO)" }
         guard file.isReplayed == nil else { return nil }
         return "does not tell this user whether the default user has the rights to load its data (ACL DRYRUN needs an administrator)"
     }

@@ -4,7 +4,7 @@ import RedlockNode
 /// The doctor's checks of each server's role, configuration, ACL permissions and data.
 extension Diagnosis {
     var role: [Finding] {
-        let summary = failsOver ? "all are masters, and only those that fail over have replicas" : "all are masters without replicas"
+        let summary = failsOver ? "all are primaries, and only failover-capable nodes have replicas" : "all are primaries without replicas"
         let plainServers = facts.filter { $0.failover == nil }.compactMap(\.server)
         let isCertain = plainServers.allSatisfy { $0.replicas == 0 }
         return checkEachNode(.role, otherwise: summary, doubt: isCertain ? nil : "see mode") { node in
@@ -15,7 +15,8 @@ extension Diagnosis {
                 guard server.mode != "sentinel", let refusal = node.refusal else { return findingOfHidden(.replication, .role, on: node) }
                 // Witnesses choose the address, and the fault of the connection says how to correct them.
                 let hasWitnesses = node.failover?.settings.witnesses.isEmpty == false
-                let remedy = hasWitnesses ? "do what redlock status says" : "use the primary's address, \(SharedSettings.inAllClients)"
+                let remedy =
+                    hasWitnesses ? "follow the advice of redlock status" : "use the primary's endpoint, \(SharedSettings.inAllClients)"
                 let ifStuck = hasWitnesses ? "" : "; if a FAILOVER is stuck, see \"Change the primary\" in the runbook"
                 return Finding(.role, .error, refusal.detail, "wait for the failover to end, or \(remedy)\(ifStuck)")
             }
@@ -43,7 +44,7 @@ extension Diagnosis {
     }
 
     var mode: [Finding] {
-        checkEachNode(.mode, otherwise: failsOver ? "all are what their URLs say" : "all are standalone") { node in
+        checkEachNode(.mode, otherwise: failsOver ? "all match their URLs" : "all are standalone") { node in
             let spelling = node.server?.spelling ?? .plain
             switch node.server?.mode {
             case "sentinel":
@@ -53,7 +54,7 @@ extension Diagnosis {
                 let slots = node.server?.servedSlots.map { "serves \($0) of \(ClusterSlots.count) slots" }
                 return Finding(
                     .mode, node.refusal == nil && node.writeFault == nil ? .warning : .error,
-                    "is part of a Cluster, and \(slots ?? "does not say which slots it serves")",
+                    "is part of a Cluster, and \(slots ?? "does not report which slots it serves")",
                     "\(spelling.clusterAdvice); or, if the Cluster holds no other data, `cluster-enabled no` in redis.conf, and restart")
             default: return nil
             }
@@ -143,7 +144,7 @@ extension Diagnosis {
         return Finding(
             .memory, level, "\(detail), mostly by fencing counters, going by a sample of its keys",
             "\(raiseLimit); or remove the cause, and wait up to \(lifetime) for the counters to expire; "
-                + "or turn fencing off for locks whose tokens no storage checks",
+                + "or turn fencing off for locks whose tokens no data store checks",
             why: "A counter is normally deleted seconds after the release. It stays during a cooldown, or if its client runs 0.2.10 "
                 + "or earlier, may not write \(LockKey.floor(of: deployment.prefix).fenceName), or has a clock far from the server's.")
     }

@@ -24,12 +24,12 @@ extension Diagnosis {
         let day: Int64 = 24 * 3600
         let checked = ends.count == 1 ? "the certificate of 1 server" : "the first of \(ends.count) servers' certificates"
         let unchecked = failsOver ? "CAs, clients, Sentinels and servers other than the locks' primary" : "CAs and clients"
-        let summary = "\(checked) ends in \((first - now) / day) days; those of \(unchecked) are not checked"
+        let summary = "\(checked) expires in \((first - now) / day) days; those of \(unchecked) are not checked"
         return checkEachNode(.tls, otherwise: summary) { node in
             guard let end = node.certificateEnd, end - now < 14 * day else { return nil }
             let left = max(end - now, 0)
             return Finding(
-                .tls, left < day ? .error : .warning, "its certificate ends in \(Duration.seconds(left).text)",
+                .tls, left < day ? .error : .warning, "its certificate expires in \(Duration.seconds(left).text)",
                 node.onEachServer("replace the file, then load it without a restart: `CONFIG SET tls-cert-file PATH`"))
         }
     }

@@ -41,7 +41,7 @@ extension Diagnosis {
             .uptime, .warning,
             "is paused \(status.isFirstUse ? "at first use" : "after a failover or a restart") and votes in \(pause.countdown)",
             status.isFirstUse ? "wait; only if the node is new and replaces no other, run \(admitCommand)" : "wait",
-            why: "A new primary may lack locks, so its votes are ignored until all of them have expired.")
+            why: "A new primary may be missing locks, so its votes are ignored until all of them have expired.")
     }
 
     /// The finding for a node that is paused after an eviction or a flush.
@@ -62,7 +62,7 @@ extension Diagnosis {
         return Finding(
             .uptime, .warning, "\(loss.cause.event), and \(time)",
             "wait, and \(prevention); only if no client can still hold a lock from before the loss, run \(admitCommand)",
-            why: "A server that has lost keys may lack locks, so it grants no new ones until all of them have expired.")
+            why: "A server that has lost keys may be missing locks, so it grants no new ones until all of them have expired.")
     }
 
     var clock: [Finding] {
@@ -110,7 +110,7 @@ extension Diagnosis {
     /// Checks how much validity remains of the ttl after the acquisition time and the drift allowance are subtracted.
     var budget: [Finding] {
         let trips = facts.compactMap(\.latency?.p99).sorted()
-        guard trips.count >= needed else { return conclude(.unknown(.budget, doubt: "no quorum answers")) }
+        guard trips.count >= needed else { return conclude(.unknown(.budget, doubt: "no quorum responds")) }
         // An acquisition ends when a quorum has answered. It needs a second round trip if the fencing counters differ.
         let cost = trips[needed - 1] * (deployment.usesFencing ? 2 : 1)
         let drift = deployment.drift.allowance(for: ttl)

@@ -7,9 +7,9 @@ import RedlockNode
 extension Diagnosis {
     var nodeCount: [Finding] {
         let count = facts.count
-        if count == 1, failsOver { return ok(.nodes, "1 node that fails over: no lock can be taken during a failover") }
+        if count == 1, failsOver { return ok(.nodes, "1 failover-capable node: no lock can be acquired during a failover") }
         if count < 3 {
-            let detail = "\(count) \(count == 1 ? "node" : "nodes"): if one is lost, no lock can be taken"
+            let detail = "\(count) \(count == 1 ? "node" : "nodes"): if one is lost, no lock can be acquired"
             let remedy = "use 3 or 5 independent servers, \(SharedSettings.inAllClients)"
             return [Finding(.nodes, .warning, detail, remedy)]
         }
@@ -35,7 +35,7 @@ extension Diagnosis {
     }
 
     var reachable: [Finding] {
-        let answering = facts.count == 1 ? "the node answers" : "all \(facts.count) answer"
+        let answering = facts.count == 1 ? "the node responds" : "all \(facts.count) respond"
         let accepting = facts.count == 1 ? ", and accepts a client" : ", and accept a client"
         let summary = facts.contains { $0.libraryFault != nil } ? answering : answering + accepting
         return checkEachNode(.reachable, otherwise: summary) { node in
@@ -43,16 +43,16 @@ extension Diagnosis {
             // Missing ACL permissions and unfit servers are reported by checks of their own.
             guard let fault = node.libraryFault, node.mayLock || !fault.deniesOnlyThisUser, node.refusal == nil else { return nil }
             return Finding(
-                .reachable, .error, "answers, but clients cannot use it: \(fault.detail)", Self.remedy(of: fault, on: node))
+                .reachable, .error, "responds, but clients cannot use it: \(fault.detail)", Self.remedy(of: fault, on: node))
         }
     }
 
     /// The remedy that the doctor prints below a fault of a node's server.
     static func serverRemedy(of fault: NodeFault, on node: NodeFacts) -> String {
-        let checkProcess = "check its process: it may be frozen, swapping or busy with a slow command"
+        let checkProcess = "check its process: it may be stalled, swapping or busy with a slow command"
         // A server at its limit accepts no connection over which the doctor could read that limit.
         let raiseClientLimit =
-            "end some of its clients, and choose a NUMBER above that of `CONFIG GET maxclients` and below its limit of open files; "
+            "disconnect some of its clients, and choose a NUMBER above that of `CONFIG GET maxclients` and below its limit of open files; "
             + "then \(node.configRemedy("maxclients NUMBER"))"
         let allowWrites = "if no other data needs a replica, \(node.configRemedy("min-replicas-to-write 0"))"
         let setPassword = "unless that locks other programs out, run on its own machine \(node.configRemedy("requirepass PASSWORD"))"
@@ -61,7 +61,7 @@ extension Diagnosis {
         let mayBeGone = node.fault?.kind == .notConnected && node.failover == nil
         // A fault that quotes others can have several causes. The first one in this list decides.
         let remedies: [(cause: NodeFault.Cause, text: String)] = [
-            (.noKnownPrimary, "fix the hosts named above, or wait for the failover to end; then run doctor again"),
+            (.noKnownPrimary, "fix the hosts shown above, or wait for the failover to end; then run doctor again"),
             (.protectedMode, "\(setPassword); then \(loginRemedy)"),
             (.login, loginRemedy),
             (.tooFewReplicas, node.failover == nil ? allowWrites : "start a replica; or, \(allowWrites)"),
@@ -99,16 +99,16 @@ extension Diagnosis {
         let count = "\(voters) can vote" + (facts.count == 1 ? "" : ", the quorum is \(needed)")
         if votes < needed, eventualVotes + denying >= needed, denying > 0 {
             let granting = eventualVotes + facts.count { $0.deniesOnlyThisUser && $0.isDeniedOnlyRenewal }
-            let detail = "this user may not \(granting >= needed ? "renew" : "take") locks; whether other users can was not tried"
+            let detail = "this user may not \(granting >= needed ? "renew" : "acquire") locks; whether other users can was not tried"
             return [Finding(.quorum, .error, detail, "run doctor as the clients' user; if this is that user, see rights")]
         }
         if votes < needed {
             let repair = facts.count == 1 ? "fix the other errors shown here" : "fix the nodes shown here until \(needed) can vote"
-            let remedy = eventualVotes >= needed ? "wait, or do what is said under uptime" : repair
-            return [Finding(.quorum, .error, "\(count): no lock can be taken", remedy)]
+            let remedy = eventualVotes >= needed ? "wait, or follow the advice under uptime" : repair
+            return [Finding(.quorum, .error, "\(count): no lock can be acquired", remedy)]
         }
         if votes > needed || votes == facts.count || facts.count < 3 { return ok(.quorum, count) }
-        let detail = "\(count): if one more is lost, no lock can be taken"
+        let detail = "\(count): if one more is lost, no lock can be acquired"
         return [Finding(.quorum, .warning, detail, "fix these nodes, one after the other")]
     }
 
@@ -124,16 +124,16 @@ extension Diagnosis {
             if Set(node.addresses.runIDs.values).count > 1 {
                 let addresses = node.addresses.runIDs.keys.sorted().joined(separator: ", ")
                 return Finding(
-                    .distinct, .error, "is several servers: different ones answer at the addresses of its name (\(addresses))",
-                    "use a name or address that leads to only one server, \(SharedSettings.inAllClients)")
+                    .distinct, .error, "is several servers: different ones respond at the addresses of its name (\(addresses))",
+                    "use a hostname that resolves to only one server, or an IP address, \(SharedSettings.inAllClients)")
             }
             if node.runIDs.count > 1 {
                 return Finding(
-                    .distinct, .error, "is several servers: another one answers on each connection, as behind a proxy",
+                    .distinct, .error, "is several servers: another one responds on each connection, as behind a proxy",
                     node.failover == nil
                         ? "use the URL of each server itself, \(SharedSettings.inAllClients)"
                         : "run doctor again if it has just failed over; "
-                            + "otherwise use an address that leads only to the primary, \(SharedSettings.inAllClients)")
+                            + "otherwise use an endpoint that routes only to the primary, \(SharedSettings.inAllClients)")
             }
             guard let server = node.server, let first = facts.first(where: { $0.server?.runID == server.runID }),
                 first.name != node.name
@@ -206,7 +206,7 @@ extension Diagnosis {
             return "a node has so many connections that its CLIENT LIST is too long to read, for clients too"
         }
         let cause = faults.first.map { $0.causes.contains(.permission) ? " (+client|list)" : ": one \($0.detail)" }
-        return "no node answered CLIENT LIST\(cause ?? "")"
+        return "no node responded to CLIENT LIST\(cause ?? "")"
     }
 
     private static func finding(about outliers: ClientSettingsComparison.Outliers, why: String) -> Finding {

@@ -10,7 +10,7 @@ extension Diagnosis {
         guard let shortage = failover.witnesses.shortage(of: noun) else { return nil }
         return Finding(
             .failover, .warning, shortage, WitnessAdvice(for: failover).agreement,
-            why: "The node votes only while a majority of the listed \(noun) names its primary.")
+            why: "The node votes only while a majority of the listed \(noun) reports its primary.")
     }
 
     /// Reports hosts that lead to several witnesses. A short list of Sentinels gets a reminder even if none was seen,
@@ -18,9 +18,9 @@ extension Diagnosis {
     func sharedHostFinding(_ node: NodeFacts, _ failover: NodeFacts.Failover) -> Finding? {
         let survey = failover.witnesses
         let noun = failover.settings.witnessNoun
-        let why = "Risk: two clients can hold the same lock, because each may be answered by \(noun) that name another primary."
+        let why = "Risk: two clients can hold the same lock, because each may reach \(noun) that report another primary."
         if !survey.sharedHosts.isEmpty {
-            let hosts = survey.sharedHosts.map { "\($0.witnesses) different \(noun) answered at \($0.host.text)" }
+            let hosts = survey.sharedHosts.map { "\($0.witnesses) different \(noun) responded at \($0.host.text)" }
             return Finding(
                 .failover, .error, "\(hosts.joined(separator: ", and ")), as behind a load balancer or a Kubernetes Service",
                 WitnessAdvice(for: failover).separateNames, why: why)
@@ -29,7 +29,7 @@ extension Diagnosis {
         else { return nil }
         return Finding(
             .failover, .ok,
-            "a listed host must always lead to the same Sentinel, and must not be a load-balanced name or a Kubernetes Service for "
+            "a listed host must always route to the same Sentinel, and must not be a load-balanced name or a Kubernetes Service for "
                 + "several; doctor cannot rule that out",
             why: why)
     }
@@ -41,7 +41,7 @@ extension Diagnosis {
         guard !hosts.isEmpty else { return nil }
         let grant = "+sentinel|get-master-addr-by-name"
         return Finding(
-            .rights, .warning, "the Sentinels' user lacks \(grant) on \(hosts.joined(separator: ", "))",
+            .rights, .warning, "the Sentinels' user is missing \(grant) on \(hosts.joined(separator: ", "))",
             "add `\(grant)` to that user on each of these Sentinels, in its sentinel.conf or ACL file",
             why: "The node still votes. After a failover, locks may not resume until all replicas have synchronized.")
     }

@@ -74,7 +74,7 @@ struct Diagnosis: Sendable {
         guard findings.isEmpty else { return findings }
         guard known.count >= needed || [.nodes, .reachable].contains(summary.check) else {
             let answering = facts.count { $0.server != nil || $0.fault?.isRefusal ?? true }
-            let outage = answering == 0 ? "no node answers" : "only \(answering) of \(facts.count) nodes answer"
+            let outage = answering == 0 ? "no node responds" : "only \(answering) of \(facts.count) nodes respond"
             let refusal = facts.allSatisfy(\.mayLock) ? "too few nodes could be examined" : "this user may not run the checks"
             return [.unknown(summary.check, doubt: answering < needed ? outage : refusal)]
         }

@@ -71,11 +71,11 @@ struct Finding: Encodable, Sendable, Hashable {
             case .quorum: "A lock needs the votes of more than half of all nodes."
             case .distinct:
                 "Each URL must reach a server of its own, and always the same one. Otherwise, the votes mean nothing."
-            case .role: "A replica that is promoted has forgotten the newest locks, and gives them away again."
-            case .mode: "Cluster and Sentinel move keys and masters between servers, so the URL must name them."
-            case .failover: "Locks survive a failover only if clients leave the former primary in a known time."
+            case .role: "A replica that is promoted has forgotten the newest locks, and grants them again."
+            case .mode: "Cluster and Sentinel move keys and primaries between servers, so the URL must name them."
+            case .failover: "Locks survive a failover only if clients leave the old primary in a known time."
             case .version:
-                "Locks are tested with Redis 6.2 and later, and with Valkey. Older servers may refuse their scripts."
+                "Locks are tested with Redis 6.2 and later, and with Valkey. Older servers may reject their scripts."
             case .roundTrip: "Each lock needs one round trip to more than half of the nodes."
             case .budget:
                 "The time spent acquiring a lock is subtracted from its ttl, and a round that takes too long fails."
@@ -86,7 +86,7 @@ struct Finding: Encodable, Sendable, Hashable {
             case .clock: "Keys expire by the server's clock, so setting it forward ends locks early."
             case .clients: "Two clients with different settings can hold the same lock."
             case .rights: ACLPermission.Purpose.locks.rawValue
-            case .writes: "Taking a lock is a write, so a server that refuses writes cannot vote."
+            case .writes: "Acquiring a lock is a write, so a server that rejects writes cannot vote."
             case .tls: "When the certificate expires, no client can connect to the node any more."
             case .leftovers: "A key without a ttl blocks the lock of that name forever."
             case .jobs: "A job that does not run as planned is easy to miss, because nothing else fails."

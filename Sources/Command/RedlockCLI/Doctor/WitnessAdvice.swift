@@ -54,7 +54,7 @@ struct WitnessAdvice {
     private func remedy(for fault: NodeFault, of witness: NodeEndpoint.Address) -> String {
         if fault.kind == .notServing, sentinelName == nil, let primary = survey.primary {
             return "if it came back empty, let it join again with `redis-cli --cluster add-node \(Self.argument(witness)) "
-                + "\(Self.argument(primary.addresses[0])) --cluster-slave`, and keep its nodes.conf on a disk that outlasts it"
+                + "\(Self.argument(primary.addresses[0])) --cluster-slave`, and keep its nodes.conf on a persistent disk"
         }
         guard !fault.isRefusal, fault.kind != .tls else { return "fix the error shown above, then run doctor again" }
         let file = sentinelName == nil ? "nodes.conf" : "sentinel.conf"

@@ -83,7 +83,7 @@ struct JobRow: Encodable, Sendable {
     private mutating func describe(_ stray: StrayCooldown, lock: LockVerdict) {
         if stray.isReleased {
             problem = "has a released cooldown left on \(stray.nodes), which can block it while another node is down"
-            remedy = "run \(command("release", "--force")) again when all nodes answer, unless the job has started by then"
+            remedy = "run \(command("release", "--force")) again when all nodes respond, unless the job has started by then"
         } else if lock.name == .unknown {
             doubt = "has its cooldown on \(stray.nodes), and may run again unless the nodes that were not read have it too"
         } else {
@@ -163,7 +163,8 @@ struct JobRow: Encodable, Sendable {
         let lock = snapshot.lock.verdict
         if outcome == .running {
             return (
-                "is overdue: its run has outlasted its period", "if the run hangs, end \(holderName.map(Escaping.name) ?? "its process")"
+                "is overdue: its run has lasted longer than its period",
+                "if the run hangs, terminate \(holderName.map(Escaping.name) ?? "its process")"
             )
         }
         if lock.cooldown != nil {
@@ -174,7 +175,7 @@ struct JobRow: Encodable, Sendable {
         }
         if lock.hasHolder {
             let holders = snapshot.lock.holders.map { Escaping.holderInFull($0.value) }.joined(separator: ", ")
-            return ("is overdue: another client holds its lock", "if that client hangs, end it: \(holders)")
+            return ("is overdue: another client holds its lock", "if that client hangs, terminate it: \(holders)")
         }
         if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job") }
         if let outage = snapshot.outage { return ("is overdue: too few nodes grant locks", outage) }

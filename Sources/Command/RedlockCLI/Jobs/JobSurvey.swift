@@ -102,7 +102,7 @@ struct JobSurvey {
         var causes: [String] = []
         for (node, response) in zip(deployment.nodes, responses) {
             guard case .success(let writeFault) = response.vote else { continue }
-            let cause = writeFault ?? response.votingStatus?.quarantine.map { _ in "does not vote yet; `redlock status` says why" }
+            let cause = writeFault ?? response.votingStatus?.quarantine.map { _ in "does not vote yet; `redlock status` shows why" }
             if let cause { causes.append("\(node) \(cause)") } else { voters += 1 }
         }
         return voters < deployment.quorum ? causes.first : nil
@@ -170,7 +170,7 @@ struct JobSurvey {
             keys.append(JobKeys(recordValue: value, lock: lock))
         }
         guard let time = try await node.send(["TIME"]).serverTime else {
-            throw NodeFault(.protocolViolation, "does not answer TIME as Redis does")
+            throw NodeFault(.protocolViolation, "does not respond to TIME as Redis does")
         }
         return (keys: keys, timeMs: time.wholeMilliseconds)
     }

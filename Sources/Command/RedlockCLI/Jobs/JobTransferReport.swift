@@ -37,7 +37,9 @@ struct JobTransferReport: Report {
         self.quorum = quorum
         let running = merges.filter(\.mayBeHeld).map { Escaping.name($0.job.name) }
         let others = running.count > 1 ? " and \(running.count - 1) more" : ""
-        let unfinished = running.first.map { "a run is under way for \($0)\(others); export again after it, or the file lacks its result" }
+        let unfinished = running.first.map {
+            "a run is under way for \($0)\(others); export again after it, or the file will be missing its result"
+        }
         self.note = Self.joined(note, unfinished)
     }
 
@@ -61,7 +63,7 @@ struct JobTransferReport: Report {
         self.nodes = nodes
         self.quorum = quorum
         let hasMissedNode = verdict == .imported && nodes.contains { $0.lackingJobs != 0 }
-        let repetition = "repeat the import when every node can take it, or the loss of another node can make jobs run again"
+        let repetition = "repeat the import when every node can accept it, or the loss of another node can make jobs run again"
         self.note = Self.joined(hasMissedNode ? repetition : nil, note)
     }
 
@@ -91,7 +93,7 @@ struct JobTransferReport: Report {
     var sentences: [String] {
         let gaps = nodes.compactMap { node -> String? in
             guard let lacking = node.lackingJobs, lacking > 0 else { return nil }
-            return "\(NodeRow.label(of: node.node)) lacks \(lacking) of the jobs\(node.reason.map { ": it \($0)" } ?? "")"
+            return "\(NodeRow.label(of: node.node)) is missing \(lacking) of the jobs\(node.reason.map { ": it \($0)" } ?? "")"
         }
         let notes = (note ?? "").split(separator: "\n").map { "note: \($0)" }
         return nodes.remarks + gaps + notes + [summary]

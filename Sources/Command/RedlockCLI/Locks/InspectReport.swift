@@ -49,7 +49,7 @@ struct InspectedLock {
         let remarks = [
             listCommand.map { "\($0) takes the name as a pattern" },
             lock.hidesWaiters ? "who waits is unknown: this user may not read the queue" : nil,
-            lock.fencingAge.map { "the last fencing token was given \($0.text) ago" }, quorumWarning, job?.sentence,
+            lock.fencingAge.map { "the last fencing token was issued \($0.text) ago" }, quorumWarning, job?.sentence,
         ]
         let sentences = [summary] + tokenOwners + lock.clientSentences(mostReaders: .max) + remarks.compactMap(\.self)
         return section(lock.resource, sentences, table, width: width)
@@ -71,8 +71,8 @@ struct InspectedLock {
         let voting = lock.snapshots.count { $0.fault == nil && $0.quarantine == nil }
         let quorum = Quorum(nodes: nodes.count).needed
         guard [.free, .split].contains(lock.verdict.name), voting < quorum else { return nil }
-        if nodes.count == 1 { return "nobody can take it now: the node does not vote" }
-        return "nobody can take it now: \(voting) of \(nodes.count) nodes vote, and \(quorum) are needed"
+        if nodes.count == 1 { return "nobody can acquire it now: the node does not vote" }
+        return "nobody can acquire it now: \(voting) of \(nodes.count) nodes vote, and \(quorum) are needed"
     }
 }
 

@@ -206,7 +206,7 @@ extension LockReading {
             guard isReader else { return shared }
             // Readers are in a reader's way only through a writer that waits for them.
             guard let writer = waiters.first(where: { !$0.wantsToRead }) else { return nil }
-            return "\(shared), and takes no new reader while \(writer.name.map(Escaping.name) ?? "another client") waits to write"
+            return "\(shared), and accepts no new reader while \(writer.name.map(Escaping.name) ?? "another client") waits to write"
         // In these states no client will release the lock, or the holder is unknown, so show the full verdict.
         case .held, .split(.jobRecord), .split(.otherType), .unknown, .quarantined: return "the lock on \(name) is \(summary)"
         case .free, .split: return nil

@@ -167,7 +167,7 @@ extension LockSnapshot {
             state = .held(token: token, ttl: left < 0 ? nil : .milliseconds(left))
         case (.error, _):
             state = .wrongType(detail == .everything ? replies[4].text.map(NodeFault.safe) ?? "unknown" : "another type")
-        default: state = .unavailable(NodeFault(.protocolViolation, "does not answer as Redis does"))
+        default: state = .unavailable(NodeFault(.protocolViolation, "does not respond as Redis does"))
         }
         if isShared { shares = nil }
         if detail >= .clients, replies[2].number != 0 { waiters = nil }

@@ -132,7 +132,7 @@ enum LockVerdict: Sendable, Hashable {
         }
         let quorum = Quorum(nodes: count).needed
         func outlook(for clients: String, _ blocked: Int) -> String {
-            count - blocked >= quorum ? "\(clients) can take it" : "nobody can take it until these keys expire"
+            count - blocked >= quorum ? "\(clients) can acquire it" : "nobody can acquire it until these keys expire"
         }
         return switch self {
         case .held(let token, let nodes, let atLeast?):
@@ -144,14 +144,14 @@ enum LockVerdict: Sendable, Hashable {
             "probably held by \(Escaping.holderInFull(claim)), but \(NodeShare(nodes, of: count).subject(of: "are", "is")) paused, "
                 + "and cannot confirm that"
         case .quarantined(let nodes, let left, let kinds, _) where kinds.contains(.keyLoss) && left <= Self.longestQuarantine:
-            "paused: \(NodeShare(nodes, of: count)) \(kinds.keyLossEvent), and may lack a lock that is still held; wait \(left.countdown)"
+            "paused: \(NodeShare(nodes, of: count)) \(kinds.keyLossEvent), and may be missing a lock that is still held; wait \(left.countdown)"
         case .quarantined(let nodes, let left, let kinds, _) where kinds.contains(.failover) && left <= Self.longestQuarantine:
             "paused: \(NodeShare(nodes, of: count).subject(of: "are", "is")) new, restarted or failed over, "
-                + "and may lack a lock that is still held; wait \(left.countdown)"
+                + "and may be missing a lock that is still held; wait \(left.countdown)"
         case .quarantined(let nodes, let left, _, _):
             "paused: \(NodeShare(nodes, of: count)) restarted recently and may have forgotten a lock that is still held; "
-                + (left > Self.longestQuarantine ? "`redlock status` says what to do" : "wait \(left.countdown)")
-        case .split(.jobRecord): "split: the key is the record of a periodic job, and not a lock"
+                + (left > Self.longestQuarantine ? "`redlock status` shows what to do" : "wait \(left.countdown)")
+        case .split(.jobRecord): "split: the key is the record of a scheduled job, and not a lock"
         case .split(.otherType(let nodes)):
             "split: a key of another type is in the way on \(NodeShare(nodes, of: count)); nobody holds the lock"
         case .split(.cooldown(let nodes)):

@@ -22,7 +22,7 @@ struct ForcedFence {
     init(before: LockReading, after: LockReading, clockTolerance: Duration, template: CommandTemplate) {
         token = Self.token(for: before)
         let condition = "if the old holder has a fencing token"
-        let detour = "\(condition), get a higher one with \(template.tokenCommand(before.resource)), and pass that to the protected storage"
+        let detour = "\(condition), get a higher one with \(template.tokenCommand(before.resource)), and pass that to your data store"
         guard let token else {
             advice = "no fencing counter was raised; \(detour)"
             return
@@ -31,7 +31,7 @@ struct ForcedFence {
         let isHighest = [before, after].allSatisfy { $0.knowsHighestToken(clockTolerance: clockTolerance) && $0.fencingToken ?? 0 <= token }
         advice =
             isHighest
-            ? "\(raised); \(condition), pass \(token) to the protected storage now, so that it rejects that holder's writes"
+            ? "\(raised); \(condition), pass \(token) to your data store now, so that it rejects that holder's writes"
             : "\(raised), which may be too low; \(detour)"
     }
 }

@@ -69,12 +69,12 @@ extension RemovalVerdict {
             sentence =
                 isRefused
                 ? "unknown: \(nodes) did not release the lock, for the reasons below, and may still hold it"
-                : "unknown: \(nodes) didn't answer and may still hold the lock; try again, or wait for its ttl"
+                : "unknown: \(nodes) did not respond and may still hold the lock; try again, or wait for its ttl"
         } else if outcomes.endedCooldown {
             name = .released
             // Only a cooldown lasts long enough to come back. After a holder's lock, a repetition would hit the next holder.
             let repetition =
-                "; a node that was missed can bring it back, so repeat this when all answer, unless the job has started by then"
+                "; a node that was missed can bring it back, so repeat this when all respond, unless the job has started by then"
             sentence =
                 "released: ended the cooldown on \(NodeShare(released, of: count)), so the job can run again unless it is retired"
                 + (unavailable > 0 ? repetition : "")
@@ -92,7 +92,7 @@ extension RemovalVerdict {
                 "unknown: \(NodeShare(quarantined, of: count)) \(event) and may have forgotten a lock that is still held; wait for its ttl"
         } else {
             name = .free
-            sentence = "free already: no node that answered stores it"
+            sentence = "free already: no node that responded stores it"
         }
     }
 }

@@ -25,7 +25,7 @@ struct KeyScan: Sendable {
         guard case .array(let parts) = reply, parts.count == 2, let next = parts[0].text,
             case .array(let items) = parts[1]
         else {
-            throw NodeFault(.protocolViolation, "does not answer SCAN as Redis does")
+            throw NodeFault(.protocolViolation, "does not respond to SCAN as Redis does")
         }
         self.cursor = next == "0" ? nil : next
         let keys = items.compactMap { if case .bulk(let key) = $0, !Self.isSkipped(key) { key } else { nil } }

@@ -37,7 +37,7 @@ struct ConnectedNode: Sendable {
         do {
             return try await link.commands(commands, timeout: timeout, sendsMissingScripts: sendsMissingScripts)
         } catch  where error.kind == .timedOut {
-            throw NodeFault(.timedOut, "did not answer within \(timeout.duration.text)\(Self.remedy(after: timeout))")
+            throw NodeFault(.timedOut, "did not respond within \(timeout.duration.text)\(Self.remedy(after: timeout))")
         }
     }
 
@@ -89,7 +89,7 @@ extension Deployment {
         let enough = Nanoseconds.seconds(roundTrip.count * 4 / 1_000_000_000 + 1)
         return NodeFault(
             .unfit,
-            "is too slow or too far away: it answers after \(roundTrip.duration.latency), and clients wait \(attemptTimeout.duration.text) "
+            "is too slow or too far away: it responds after \(roundTrip.duration.latency), and clients wait \(attemptTimeout.duration.text) "
                 + "for a vote; use --timeout \(enough.duration.argument), and for services the settings timeout and attempt-timeout"
         )
     }

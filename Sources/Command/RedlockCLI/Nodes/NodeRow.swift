@@ -160,7 +160,7 @@ struct NodeRow: Encodable, Sendable {
     private var pauseText: String? {
         guard let pauseCause else { return nil }
         let time = pauseMs.map { "\(Duration.milliseconds($0).countdown) left" } ?? "for one quarantine after the next client connects"
-        return "\(time): \(pauseCause.explanation)\(hasLostKeys ? "; `redlock doctor` says how to skip the wait" : "")"
+        return "\(time): \(pauseCause.explanation)\(hasLostKeys ? "; `redlock doctor` shows how to skip the wait" : "")"
     }
 
     private func primaryLines(width: Int) -> [String] {
@@ -184,7 +184,7 @@ struct NodeRow: Encodable, Sendable {
         case .unfit: "no vote: \(reason ?? "")"
         case .quarantined where reason != nil && !hasLostKeys: "paused: \(reason ?? "")"
         case .unreachable: "unreachable: \(reason ?? "")"
-        case .wrongType where type == LockSnapshot.State.jobRecordType: "the record of a periodic job, and not a lock"
+        case .wrongType where type == LockSnapshot.State.jobRecordType: "the record of a scheduled job, and not a lock"
         case .wrongType: "wrong type (\(type ?? "")): another program wrote this key"
         default: nil
         }
@@ -208,8 +208,8 @@ extension NodeRow {
         var explanation: String {
             switch self {
             case .firstUse:
-                "no client has used it before, or it has lost its data; if it is new, `redlock doctor` says how to skip the wait"
-            case .failover: "it has failed over or restarted, and may lack locks that are still held"
+                "no client has used it before, or it has lost its data; if it is new, `redlock doctor` shows how to skip the wait"
+            case .failover: "it has failed over or restarted, and may be missing locks that are still held"
             case .keyLoss(let cause): cause.detail
             }
         }

@@ -55,7 +55,7 @@ struct NodeVotingStatus: Sendable, Hashable {
     /// The status that the handshake and any later checks have found. No request is sent.
     static func read(from node: NodeClient) async throws(NodeFault) -> NodeVotingStatus {
         let now = BootClock.now()
-        let lost = NodeFault(.notConnected, "closed the connection before it answered")
+        let lost = NodeFault(.notConnected, "closed the connection before it responded")
         let seen = try? await node.eventLoop.submit { () -> Result<NodeVotingStatus, NodeFault> in
             guard node.isUp, let identity = node.identity else { return .failure(node.fault ?? lost) }
             var status = NodeVotingStatus(identity: identity, quarantine: node.expectedQuarantineLeft(at: now)?.duration)

@@ -126,7 +126,7 @@ struct ConfigurationReader {
         case "password":
             if let password = try password(pairs) { return password }
             guard let user = pairs["user"] else { return nil }
-            throw usageError(user, "user has no password; write password-env or password-file beside it")
+            throw usageError(user, "user has no password; write password-env or password-file alongside it")
         default:
             let name = String(key.trimmingPrefix("tls."))
             guard let tls = pairs["tls"], let node = try mapping(tls, scope + "tls", Setting.tlsNames)[name] else { return nil }

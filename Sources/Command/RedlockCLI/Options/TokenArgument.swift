@@ -32,7 +32,7 @@ enum TokenArgument {
         )
         try require(
             token != LockValue.shared,
-            "the token in \(source) is redlock.shared, which every shared lock has, so it belongs to no client; "
+            "the token in \(source) is redlock.shared, which every lock in shared mode has, so it belongs to no client; "
                 + "get the token of one holder, or take the lock from all of them with --force")
         return token
     }

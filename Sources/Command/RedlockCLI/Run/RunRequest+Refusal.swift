@@ -24,7 +24,7 @@ extension RunRequest {
             lock.verdict.name != .unknown && lock.resource.utf8.elementsEqual(error?.resource?.utf8 ?? "".utf8)
         }
         let end = wait.map {
-            command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) is over"
+            command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) has timed out"
         }
         return CommandFailure(command.statusIfHeld, explain(refused, among: locks, otherwise: error?.message) + (end ?? ""))
     }
@@ -52,7 +52,7 @@ extension RunRequest {
         let nesting = isNested ? "; this command was itself started under that lock, so leave this redlock run out" : ""
         if let permits = command.permits {
             let holders = SemaphoreReading(command.resources[0], locks).holderTally
-            let taken = permits == 1 ? "the only permit of \(name) is taken" : "all \(permits) permits of \(name) are taken"
+            let taken = permits == 1 ? "the only permit of \(name) is held" : "all \(permits) permits of \(name) are held"
             return "\(taken)\(holders.names.isEmpty ? "" : " (\(holders.list()))")\(nesting)"
         }
         let subject = locks.count == 1 ? "the lock on \(name)" : "one of the locks on \(name)"
@@ -78,7 +78,7 @@ extension RunRequest {
             let name = Escaping.name(lock.resource)
             let release = deployment.commandTemplate.command("release", lock.resource, "--force")
             return "skipped although \(Escaping.name(free.resource)) is free, because \(name) \(cooldown.summary(left: left)); "
-                + "if jobs share \(name), let each take it in an inner `redlock run`, and end this cooldown with \(release)"
+                + "if jobs share \(name), let each acquire it in an inner `redlock run`, and end this cooldown with \(release)"
         }
         return nil
     }

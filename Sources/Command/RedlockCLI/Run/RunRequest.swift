@@ -87,7 +87,7 @@ struct RunRequest: Sendable {
     private func failure(_ error: RedlockError) -> CommandFailure {
         var messages = [error.message]
         if let pause = error.retryAfter {
-            messages.append("--wait-for-nodes \(pause.components.seconds * 9 / 8 / 60 + 1)m outlasts this pause")
+            messages.append("--wait-for-nodes \(pause.components.seconds * 9 / 8 / 60 + 1)m covers this pause")
         } else if error.nodes.contains(where: \.isSilent) {
             messages.append("to wait longer, add --wait-for-nodes 1m; for distant nodes, add --timeout 3s")
         }

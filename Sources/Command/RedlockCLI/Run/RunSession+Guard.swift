@@ -49,6 +49,6 @@ extension RunSession {
             lossExplanation = "the guard process of the lock on \(request.name) was killed"
             handle(.guardDied)
         }
-        if commandGuard.hasActed { lose("it was not extended while this process was stopped") }
+        if commandGuard.hasActed { lose("it was not renewed while this process was stopped") }
     }
 }

@@ -47,7 +47,7 @@ final class RunSession: @unchecked Sendable {
         self.request = request
         let hasOuterRun = getenv("REDLOCK_RESOURCE") != nil
         machine = RunMachine(onLost: request.timing.onLost, descendantGrace: request.timing.descendantGrace, hasOuterRun: hasOuterRun)
-        lossExplanation = "the lock on \(request.name) is lost: it was not extended while this process was stopped"
+        lossExplanation = "the lock on \(request.name) is lost: it was not renewed while this process was stopped"
         try SignalRelay.start(Self.signals)
         try RunMessages.start()
         redlock = try .withoutLogging(request.configuration)
@@ -222,7 +222,7 @@ final class RunSession: @unchecked Sendable {
         case .signal: arm(.milliseconds(10)) { $0.pollSuspension() }
         case .complete, nil: handle(.allStopped)
         case .failed:
-            RunMessages.log("a part of the command does not stop, so redlock goes on extending the lock")
+            RunMessages.log("a process of the command does not stop, so redlock keeps renewing the lock")
             terminal?.isRestOfJobStopped = true
             handle(.notStopped(lockIsValid: isLockValid))
         }
@@ -234,7 +234,7 @@ final class RunSession: @unchecked Sendable {
         guard outcome == nil else { return }
         // Normally the client reports the loss first. This deadline covers a client whose thread hangs.
         let left = lease.mustStopBy + request.timing.reserve / 2 - .now
-        if left <= .zero { lose("this machine is too busy to extend it in time") }
+        if left <= .zero { lose("this machine is too busy to renew it in time") }
         pollChild()
         if machine.state == .running(stop: nil) { terminal?.resumeRestOfJob() }
         pollMembers(of: child)
@@ -272,7 +272,7 @@ final class RunSession: @unchecked Sendable {
             if machine.hasCommandExited, number == SIGTERM || number == SIGKILL, work?.read().isEmpty == false { announceLeftovers() }
             if work?.signal(number) == false {
                 RunMessages.log(
-                    "the command runs as another user, so redlock cannot end it; write sudo redlock run, not redlock run … sudo"
+                    "the command runs as another user, so redlock cannot terminate it; write sudo redlock run, not redlock run … sudo"
                 )
             }
         case .claimWork: work?.claim()
@@ -335,7 +335,7 @@ final class RunSession: @unchecked Sendable {
         guard !hasAnnouncedLeftovers else { return }
         hasAnnouncedLeftovers = true
         RunMessages.log(
-            "ending the programs that the command has left, because it has exited after a signal or Ctrl-C; "
+            "terminating the programs that the command has left, because it has exited after a signal or Ctrl-C; "
                 + "start a program with setsid -f if it must outlive the lock on \(request.name)")
     }
 
@@ -404,7 +404,7 @@ final class RunSession: @unchecked Sendable {
     private var consequence: String {
         switch machine.state {
         case _ where machine.runsWithoutLock:
-            "the command goes on (--on-lost ignore), and may run at the same time as another holder's"
+            "the command continues (--on-lost ignore), and may run at the same time as another holder's"
         case .ending(nil, isKilled: false): "the command gets SIGTERM, and SIGKILL in \(max(graceLeft, .zero).text)"
         case .ending(_, isKilled: true) where machine.ownOutcome != nil: "the programs that the command left are killed"
         case .ending(.some, isKilled: false): "the programs that the command left get SIGKILL in \(max(graceLeft, .zero).text)"

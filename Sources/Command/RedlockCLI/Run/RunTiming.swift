@@ -42,10 +42,10 @@ struct RunTiming: Sendable, Hashable {
     init(ttl: Duration, grace: Duration?, maxTTL: Duration, onLost: LossPolicy = .term) throws {
         try require(
             ttl >= Self.leastTTL,
-            "--ttl is \(ttl.text); it must be 500ms or more, so that a command can be stopped before the lock ends")
+            "--ttl is \(ttl.text); it must be 500ms or more, so that a command can be stopped before the lock expires")
         try require(
             ttl <= maxTTL,
-            "--ttl is \(ttl.text), longer than --max-ttl (\(maxTTL.text)); use a shorter one, because the lock is extended while the command "
+            "--ttl is \(ttl.text), longer than --max-ttl (\(maxTTL.text)); use a shorter one, because the lock is renewed while the command "
                 + "runs, or raise --max-ttl, \(SharedSettings.inAllClients)")
         try require(
             onLost == .term || grace == nil,
@@ -60,7 +60,8 @@ struct RunTiming: Sendable, Hashable {
         let leastTTL = max(min(self.grace * 5 / 2, self.grace * 2 + .seconds(2)), Self.leastTTL) + .microseconds(999)
         try require(
             safetyMargin <= ttl / 2,
-            "--grace \(self.grace.text) does not fit in --ttl \(ttl.text): SIGTERM, the grace and SIGKILL must be over before the lock is; "
+            "--grace \(self.grace.text) does not fit in --ttl \(ttl.text): SIGTERM, the grace period and SIGKILL must all come "
+                + "before the lock expires; "
                 + "write " + (leastTTL <= maxTTL ? "--ttl \(leastTTL.argument) or more, or " : "")
                 + "--grace \((ttl / 2 - reserve).argument) or less")
     }

@@ -169,7 +169,7 @@ extension WatchModel {
     var headline: String {
         let now = summary
         guard nodes.contains(where: { $0.state != nil }) else { return "asking the nodes" }
-        if !now.hasQuorum, now.voting + sample.denying >= now.quorum { return "cannot see the locks: this user lacks a permission" }
+        if !now.hasQuorum, now.voting + sample.denying >= now.quorum { return "cannot see the locks: this user is missing a permission" }
         var parts = now.hasQuorum ? [] : ["NO LOCK CAN BE TAKEN"]
         let voters = NodeShare(now.voting, of: now.nodes).subject(of: "vote", "votes")
         parts.append(now.nodes == 1 ? voters : "\(voters), quorum \(now.quorum)")

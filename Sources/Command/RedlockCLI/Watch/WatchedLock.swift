@@ -134,7 +134,7 @@ struct WatchedLock: Sendable {
             guard [.free, .held].contains(reading.verdict.name) else { return [] }
             cooldown = nil
             guard let previous, reading.verdict == .free else { return [] }
-            return [event(previous.endsAt <= batch.moment.upperBound ? .ended : .released, "its cooldown is over", at: batch.date)]
+            return [event(previous.endsAt <= batch.moment.upperBound ? .ended : .released, "its cooldown has expired", at: batch.date)]
         }
         cooldown = (present, batch.moment.lowerBound + left)
         guard previous?.value.grantedAtMs != present.grantedAtMs else { return [] }
@@ -194,11 +194,11 @@ extension Tenure.Ending {
         case .released: "released"
         case .expired: "expired: its holder did not release it"
         case .forced: "lost: released by force"
-        case .outvoted: "lost its quorum: its holder extends it on too few nodes"
+        case .outvoted: "lost its quorum: its holder renews it on too few nodes"
         case .unknown(.late): "ended near the end of its ttl; only its holder knows whether in time"
         case .unknown(.nodes): "ended; the nodes cannot tell whether it was released"
         case .unknown(.share): "ended with its ttl: the reader has died, or has ended within its atLeast"
-        case .unknown(.reservation): "ended with its ttl: the client has died or frozen, perhaps while it still waited"
+        case .unknown(.reservation): "ended with its ttl: the client has died or stalled, perhaps while it still waited"
         }
     }
 }

@@ -22,7 +22,7 @@ extension RedlockConfiguration {
             if endpoints[index].isThrowaway, endpoints[index].failover != nil {
                 throw RedlockError(
                     .invalidConfiguration,
-                    "node \(index + 1) fails over, but throwaway=true is only for a plain server; remove it, \(SharedSettings.inAllClients)"
+                    "node \(index + 1) fails over, but throwaway=true is only for a standalone server; remove it, \(SharedSettings.inAllClients)"
                 )
             }
             if let fault = endpoints[index].failover?.missingLimit {
@@ -31,14 +31,14 @@ extension RedlockConfiguration {
         }
         guard endpoints.contains(where: { $0.failover != nil }) else { return }
         guard usesScripts else {
-            throw RedlockError(.invalidConfiguration, "a node that fails over needs scripts, but usesScripts is false; turn them on")
+            throw RedlockError(.invalidConfiguration, "a failover-capable node needs scripts, but usesScripts is false; turn them on")
         }
         guard quarantinesRestartedNodes else {
             throw RedlockError(
                 .invalidConfiguration,
-                "a node that fails over can lose locks however it saves them, so it needs the quarantine; "
+                "a failover-capable node can lose locks however it saves them, so it needs the quarantine; "
                     + "turn it on, \(SharedSettings.inAllClients). "
-                    + "To lock on new servers at once, as in CI, run `redlock admit --yes --node URL` with the clients' --prefix"
+                    + "To lock on new servers immediately, as in CI, run `redlock admit --yes --node URL` with the clients' --prefix"
             )
         }
         try divideIntoVoters(&endpoints)

@@ -36,7 +36,7 @@ package struct Setting: Sendable {
         },
         Setting("drift") { text, configuration throws(Remedy) in
             guard let factor = Double(text), (0...0.5).contains(factor) else {
-                throw Remedy("write a number from 0 to 0.5, such as 0.01 for 1 %")
+                throw Remedy("write a number from 0 to 0.5, such as 0.01 for 1%")
             }
             configuration.driftFactor = factor
         },

@@ -18,7 +18,7 @@ extension ValidatedConfiguration {
         // Holders of a shared lock write nothing that a fencing token would protect.
         let fencing = request.mode == .exclusive && (options.fencing ?? settings.fencing)
         if fencing { try requireScripts(for: "a fencing token", otherwise: "set fencing to false") }
-        if request.mode == .shared { try requireScripts(for: "a shared lock", otherwise: "take the lock alone") }
+        if request.mode == .shared { try requireScripts(for: "shared mode", otherwise: "acquire the lock exclusively") }
         let timeout = min(attemptTimeout, ttl / 2)
         let endOfWait = giveUpAt.flatMap { $0 > startedAt ? $0 : nil }
 
@@ -83,7 +83,8 @@ extension ValidatedConfiguration {
             span <= Cooldown.longest, "atLeast is \(atLeast); it can be at most \(TimeText.span(Cooldown.longest))")
         try Self.require(
             span <= maxTTL || mode == .exclusive,
-            "atLeast is \(atLeast), but a shared lock stays taken for at most maxTTL, \(maxTTL); use a shorter time, or an exclusive lock")
+            "atLeast is \(atLeast), but a lock in shared mode stays held for at most maxTTL, \(maxTTL); use a shorter time, or an exclusive lock"
+        )
         return min(.milliseconds((span + drift.drift(over: span)).wholeMilliseconds + 1), maxTTL)
     }
 

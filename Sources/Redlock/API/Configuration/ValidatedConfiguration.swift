@@ -40,7 +40,7 @@ struct ValidatedConfiguration: Sendable {
 
         try Self.require(
             settings.driftFactor >= 0 && settings.driftFactor <= 0.5,
-            "driftFactor is \(settings.driftFactor); write a fraction between 0 and 0.5, 0.01 for 1 %")
+            "driftFactor is \(settings.driftFactor); write a fraction between 0 and 0.5, 0.01 for 1%")
         drift = settings.drift
 
         maxTTL = Nanoseconds(settings.maxTTL)

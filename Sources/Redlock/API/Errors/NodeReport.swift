@@ -76,7 +76,7 @@ extension NodeReport {
             let reason = fault ?? node.lastLockError?.detail ?? "could not serve the request"
             self.init(node: url, outcome: .failed, reason: reason)
         case .some(let round) where round.unknown.contains(node.id):
-            self.init(node: url, outcome: .unknown, reason: node.isUp ? "did not answer in time" : fault)
+            self.init(node: url, outcome: .unknown, reason: node.isUp ? "did not respond in time" : fault)
         case .some(let round) where round.outstanding.contains(node.id):
             // The other nodes decided the round before this one answered.
             self.init(node: url, outcome: .unknown)

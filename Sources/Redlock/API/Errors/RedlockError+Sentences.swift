@@ -7,7 +7,7 @@ extension RedlockError.Code {
         switch self {
         case .contended: .held(by: nil)
         case .expired: "the nodes granted \(.lockName) so late that its ttl was used up; use a longer ttl"
-        case .lost: "the lease on \(.lockName) is over; stop the work"
+        case .lost: "the lease on \(.lockName) has ended; stop the work"
         case .cancelled: "the task that waited for \(.lockName) was cancelled"
         case .shutDown: "\(.lockName) cannot be locked, because the client was shut down"
         default: "\(.lockName) cannot be locked"
@@ -32,7 +32,7 @@ extension ErrorWording {
 
     /// The message for a body whose lock was lost to the shutdown of its client.
     static var shutDownUnderBody: ErrorWording {
-        "the client was shut down after the body under \(.lockName) had begun, so it may have done some or all of its work"
+        "the client was shut down after the closure under \(.lockName) had begun, so it may have done some or all of its work"
     }
 
     /// The message for a lock whose release has shown that it was gone.
@@ -84,6 +84,6 @@ extension LeaseRecord {
 
     /// The error for the holder of this lease after the client was shut down.
     var shutDownErrorOfHolder: RedlockError {
-        RedlockError(.shutDown, about: resource, "the lease on \(.lockName) is not extended any more, because the client was shut down")
+        RedlockError(.shutDown, about: resource, "the lease on \(.lockName) is no longer renewed, because the client was shut down")
     }
 }

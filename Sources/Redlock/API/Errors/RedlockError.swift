@@ -274,7 +274,7 @@ extension RedlockError: CustomStringConvertible, CustomDebugStringConvertible {
         if code != .contended, !isSelfContained { text += nodeSummaries.map { "; " + $0 }.joined() }
         // `CancellationError` is not worth mentioning, because every body that obeys its cancellation throws it.
         if let underlyingError, !(underlyingError is CancellationError) {
-            text += "; the body then threw \(type(of: underlyingError))"
+            text += "; the closure then threw \(type(of: underlyingError))"
         }
         return Quoting.oneLine(text)
     }

@@ -22,7 +22,7 @@ enum JobObstacle: String, CaseIterable, Sendable {
     fileprivate var advice: String? {
         switch self {
         case .held: "no other lock may have the name of a job"
-        case .longRun: "set maximumHold to cancel a run that hangs, and make the body honour cancellation"
+        case .longRun: "set maximumHold to cancel a run that hangs, and make the closure honor cancellation"
         case .cooldown: "end the cooldown with `redlock release NAME --force`, and use no atLeast or --at-least with the job's name"
         case .tooLate: "`redlock jobs NAME --run-now` starts it now"
         case .futureRecord: "correct the nodes' clocks, and then run `redlock jobs NAME --repair`"
@@ -100,7 +100,7 @@ final class JobReporter: Sendable {
 
     func completionIsNotStored() {
         hasUnstoredCompletion.store(true, ordering: .relaxed)
-        log(.warning, "a job has completed, but too few nodes have stored that; if this process ends first, another may run it again")
+        log(.warning, "a job has completed, but too few nodes have stored that; if this process exits first, another may run it again")
     }
 
     /// Whether `completionIsNotStored` was reported, and no `recordIsStored` since.

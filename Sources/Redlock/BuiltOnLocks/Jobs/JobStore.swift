@@ -160,7 +160,7 @@ struct JobStore: Sendable {
         if values.values.contains(where: Self.isLock) {
             return NoQuorum(reason: "a lock has the key of the job's record, \(name); give that lock another name")
         }
-        guard let refusal else { return NoQuorum(reason: "too few nodes answered in time; `redlock status` shows why") }
+        guard let refusal else { return NoQuorum(reason: "too few nodes responded in time; `redlock status` shows why") }
         return NoQuorum(reason: "for the key \(name), a node \(refusal.detail)")
     }
 }

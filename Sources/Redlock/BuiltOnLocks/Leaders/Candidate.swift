@@ -99,8 +99,8 @@ struct Candidate {
     ) async throws {
         let logger = runtime.coordinator(of: request.key).logger
         let term = "fencing token \(scope.lease.fencingToken)"
-        logger.log(.info, "a leader's term begins", resource: request.resource, reason: term)
-        defer { logger.log(.info, "a leader's term has ended", resource: request.resource, reason: term) }
+        logger.log(.info, "this client has become the leader", resource: request.resource, reason: term)
+        defer { logger.log(.info, "this client is no longer the leader", resource: request.resource, reason: term) }
         try await GracefulShutdown.cancel {
             try await bodies.run(in: scope) { try await body(LeaderTerm(lease: $0)) }
         }
@@ -110,9 +110,9 @@ struct Candidate {
     private func logDeparture(after error: any Error, from request: LockRequest) {
         guard runtime.outage?.code != .shutDown else { return }
         let logger = runtime.coordinator(of: request.key).logger
-        let remedy = "to stay a candidate, catch the error in the body, and begin that catch with `try Task.checkCancellation()`"
+        let remedy = "to stay a candidate, catch the error in the closure, and begin that catch with `try Task.checkCancellation()`"
         logger.log(
-            .error, "a leader has left the election, because its body threw; \(remedy)", resource: request.resource, reason: "\(error)")
+            .error, "a leader has left the election, because its closure threw; \(remedy)", resource: request.resource, reason: "\(error)")
         // As for a job, an error's details may hold private data.
         logger.log(.debug, "a leader's error in detail", resource: request.resource, reason: String(reflecting: error))
     }

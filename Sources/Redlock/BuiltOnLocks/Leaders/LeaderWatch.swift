@@ -46,7 +46,7 @@ struct LeaderWatch {
                 lastReported = status
                 outageWarning.recordQuorum()
             } else if outageWarning.recordFailure(at: runtime.now) {
-                runtime.logWarning("too few servers answer to say who leads", about: resource)
+                runtime.logWarning("too few servers respond to determine the leader", about: resource)
             }
             let delay = status == .unknown ? min(interval, Self.longestRetryInterval) : interval
             await runtime.sleep(until: runtime.now + max(Nanoseconds(delay), Self.shortestPollInterval), atShutdown: Self.shutdownPolicy)

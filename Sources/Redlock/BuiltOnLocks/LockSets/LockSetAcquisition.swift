@@ -153,7 +153,7 @@ struct LockSetAcquisition {
     private func failure(after error: RedlockError, mayBlameOutage: Bool) -> RedlockError {
         let isOutagePossible = mayBlameOutage && (call.budget.waitingForNodes != nil || runtime.outage != nil)
         if isOutagePossible, let lost = held.first(where: { $0.record.loss == .unreachable }) {
-            return undecidedError(about: lost.resource, "too few nodes answered to keep \(.lockName); `redlock status` shows why")
+            return undecidedError(about: lost.resource, "too few nodes responded to keep \(.lockName); `redlock status` shows why")
         }
         return RedlockError(
             .expired, about: error.resource, "the lease on \(.lockName) ended before the call had all of its locks; use a longer ttl",
@@ -315,7 +315,7 @@ struct LockSetAcquisition {
         if needsWholeTTL { try await lease.extend() }
         try await lease.agreeOnFencingToken(retries: needsWholeTTL ? 1 : 2)
         await lease.beginHold(limitedTo: requests[0].options.maximumHold)
-        if let ended = lease.parts.first(where: { !$0.isKept }) { throw ended.lossError ?? ended.record.lostError("it ran out") }
+        if let ended = lease.parts.first(where: { !$0.isKept }) { throw ended.lossError ?? ended.record.lostError("it expired") }
         return lease
     }
 }

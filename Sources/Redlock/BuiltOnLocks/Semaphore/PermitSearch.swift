@@ -181,7 +181,7 @@ struct PermitSearch {
     /// the wait short.
     var allTakenError: RedlockError {
         if hasTimeToWait, runtime.mustStopWaiting { return error(.cancelled, .cancelledByShutdown) }
-        return error(.contended, "\(allPermitsPhrase) \(semaphore.permits == 1 ? "is" : "are") taken; try again later")
+        return error(.contended, "\(allPermitsPhrase) \(semaphore.permits == 1 ? "is" : "are") held; try again later")
     }
 
     /// The subject of error messages, such as `all 3 permits of "reports"`.

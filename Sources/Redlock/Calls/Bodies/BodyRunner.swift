@@ -59,7 +59,7 @@ struct BodyRunner {
             throw lease.record.lostError(
                 "the withLock around this call has released it; call withLock without .reentrant to lock again")
         case .pending, .held, .mustStop, .lost:
-            throw lease.lossError ?? lease.record.lostError("it ran out before the body began")
+            throw lease.lossError ?? lease.record.lostError("it expired before the closure began")
         }
     }
 
@@ -117,7 +117,7 @@ struct BodyRunner {
         if let bodyError, let lossError { return lossError.withUnderlyingError(bodyError) }
         let error: RedlockError
         if !finishedInTime {
-            let reason = "the body finished after the end of validity, so its result cannot be relied on"
+            let reason = "the closure finished after the lease had expired, so its result cannot be relied on"
             error = lossError?.adding(reason) ?? lease.record.lostError(reason)
         } else if let lossError, isInterruptible {
             error = lossError.code == .shutDown ? lossError : lossError.adding("the closure was cancelled, so its work may be incomplete")
@@ -142,7 +142,7 @@ struct BodyRunner {
         }
         guard mustWarn else { return }
         runtime.logWarning(
-            "callers keep cancelling bodies just after a long wait for the lock; keep `waiting` plus the body within 80 % of their timeout",
+            "callers keep cancelling closures just after a long wait for the lock; keep `waiting` plus the closure within 80% of their timeout",
             about: record.resource)
     }
 }

@@ -20,7 +20,7 @@ struct NestingCheck {
         try Self.refuseUpgrade(scope.lease, request)
         let advice =
             request.options.reentrant
-            ? ".reentrant is for calls with a body and one name, so lock only the other names here, or all of them outside"
+            ? ".reentrant is for calls with a closure and one name, so lock only the other names here, or all of them outside"
             : "use withLock(options: .reentrant), or start a Task for work that should wait"
         throw RedlockError(
             .nested, about: request.resource,
@@ -33,7 +33,7 @@ struct NestingCheck {
         guard lease.mode == .shared, request.mode == .exclusive else { return }
         throw RedlockError(
             .nested, about: request.resource,
-            "this task shares \(.lockName) with others and cannot have it alone; release it first, then lock it again")
+            "this task shares \(.lockName) with others and cannot hold it exclusively; release it first, then lock it again")
     }
 
     /// Schedules a warning for a reader inside a body that shares the same lock. The caller cancels it when its wait ends.
@@ -45,7 +45,7 @@ struct NestingCheck {
             guard outer.phase == .held, outer.coordinator.outage.withLock({ $0 == nil }) else { return }
             outer.coordinator.logger.log(
                 .warning,
-                "a nested call waits for a shared lock that the withLock around it holds; to pass waiting writers, use options: .reentrant",
+                "a nested call waits for a lock that the withLock around it holds in shared mode; to pass waiting writers, use options: .reentrant",
                 resource: resource)
         }
     }
@@ -55,7 +55,7 @@ struct NestingCheck {
     func warnIfRefusedByOwnLock(_ request: LockRequest, isPartOfSet: Bool = false) {
         guard let scope = holder(of: request), scope.isSurelyWaiting else { return }
         var remedy = "use withLockIfAvailable(options: .reentrant)"
-        if isPartOfSet { remedy += " for this name without an array, and lock the other names inside its body" }
+        if isPartOfSet { remedy += " for this name without an array, and lock the other names inside its closure" }
         if scope.lease.mode == .shared, request.mode == .exclusive { remedy = "make the outer call exclusive, and " + remedy }
         runtime.warnOnce(
             of: .refusedByOwnLock, "a call has returned nil, because its own task holds the lock; \(remedy)", about: request.resource)
@@ -68,7 +68,7 @@ struct NestingCheck {
         return RedlockError(
             .nested, about: request.resource,
             "the withLock around this call held \(.lockName) all the time; "
-                + "if its body waits for this call, use withLock(options: .reentrant), otherwise wait longer",
+                + "if its closure waits for this call, use withLock(options: .reentrant), otherwise wait longer",
             nodes: error.nodes, attempts: error.attempts, elapsed: error.elapsed)
     }
 

@@ -35,7 +35,7 @@ struct StatusReader {
     private func error(after elapsed: Nanoseconds, _ fault: NodeFault?) -> RedlockError {
         if Task.isCancelled { return RedlockError(.cancelled, about: resource) }
         if let outage = runtime.outage { return outage.naming(resource) }
-        let cause = fault?.detail ?? "too few nodes have answered in time; check them with `redlock status`"
+        let cause = fault?.detail ?? "too few nodes have responded in time; check them with `redlock status`"
         return RedlockError(.unreachable, about: resource, "cannot tell who holds \(.lockName): \(cause)", elapsed: elapsed.duration)
     }
 

@@ -70,7 +70,7 @@ final class HandoverSubscription: HandoverSubscriberDelegate {
         hasWarned = true
         coordinator?.logger.log(
             .warning,
-            "a node does not let this client listen, so waiting for locks takes longer; `redlock doctor` names the missing rights",
+            "a node does not let this client listen, so waiting for locks takes longer; `redlock doctor` shows the missing rights",
             node: node.endpoint, reason: fault.detail)
     }
 

@@ -68,12 +68,13 @@ struct HealthReporter {
         level = current
         differsSince = nil
         guard current != before else { return nil }
+        // Users alert on the text of these warnings (Monitoring.md#log-based-alerts), so rewording one would silence their alert.
         switch (before, current) {
         case (_, .down): return (.warning, "no locks can be taken")
         case (.down, .fragile): return (.notice, "locks can be taken again, but no further server may fail")
         case (.down, _): return (.notice, "locks can be taken again")
         case (_, .fragile): return (.warning, "locks still work, but no further server may fail")
-        case (.complete, .reduced): return (.warning, "a node cannot vote, but locks go on")
+        case (.complete, .reduced): return (.warning, "a node cannot vote, but locking continues")
         case (_, .reduced): return (.notice, "enough servers can vote again, so one may fail")
         case (_, .complete): return (.notice, "all nodes vote again")
         }

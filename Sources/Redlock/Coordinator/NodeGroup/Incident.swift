@@ -17,7 +17,7 @@ package struct Incident: Sendable, CustomStringConvertible {
     package var mayRecur: Bool { symptoms.contains { $0.prevention != nil } }
 
     /// What has happened to which servers.
-    package var cause: String { symptoms.isEmpty ? "too few nodes have answered in time" : symptoms.sentence }
+    package var cause: String { symptoms.isEmpty ? "too few nodes have responded in time" : symptoms.sentence }
 
     /// How to do without the pause; nil if a paused server is known not to be new.
     package var shortcut: String? {

@@ -41,15 +41,15 @@ struct NodeErrors {
         let missingVotes = configuration.quorum.needed - health.nodes(where: \.canVote, at: now).count
         if missingVotes <= 0, isOverloaded {
             let wording: ErrorWording =
-                "\(.lockName) was not asked for in time, because too many requests wait for the nodes' answers; ask for fewer locks at once, "
-                + "or wait longer for them"
+                "\(.lockName) was not asked for in time, because too many requests wait for the nodes' responses; ask for fewer locks at "
+                + "a time, or wait longer for them"
             return wording.blaming(.overload)
         }
         let lateness = health.lateness.recentLateness(at: now)
         if lateness > .zero, missingVotes <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
             return
-                "this machine is too busy: this process ran up to \(lateness.rounded) late, so the nodes' answers for \(.lockName) could not be read "
-                + "in time; start fewer processes at once, or wait longer for the lock"
+                "this machine is too busy: this process ran up to \(TimeText.span(lateness)) late, so the nodes' responses for "
+                + "\(.lockName) could not be read in time; start fewer processes at a time, or wait longer for the lock"
         }
         return "cannot lock \(.lockName): \(incident)"
     }
@@ -60,19 +60,14 @@ struct NodeErrors {
         if loss == .refused { return refusedLoss(of: record, at: now) }
         guard loss == .unreachable || loss == .notExtended else { return loss }
         if let standstill = health.lateness.standstill(over: record.stopAt, ttl: record.ttl, at: now) {
-            return .paused.saying("this process did not run for \(standstill.rounded)")
+            return .paused.saying("this process did not run for \(TimeText.span(standstill))")
         }
         let incident = health.incident(in: record.loopState.machine.lastTally, at: now)
         guard loss == .unreachable, !incident.symptoms.isEmpty else { return loss }
         // A node that is still full after it has evicted the key cannot store it again, and answers with an error.
         let eviction = likelyEviction(of: record, at: now).map { "; \($0)" } ?? ""
-        return loss.saying("the lease was not extended, because \(incident.cause)\(eviction)")
+        return loss.saying("the lease was not renewed, because \(incident.cause)\(eviction)")
     }
-}
-
-extension Nanoseconds {
-    /// The span in whole seconds, or in milliseconds if it is below one second.
-    var rounded: String { count < 1_000_000_000 ? "\(count / 1_000_000) ms" : "\(count / 1_000_000_000) s" }
 }
 
 extension LeaseRecord {

@@ -60,7 +60,8 @@ struct NodeHealth {
     private func servingFault(of node: NodeClient) -> NodeFault? {
         switch service(of: node) {
         case .silent:
-            NodeFault(.stalled, "is connected and does not answer: it is frozen, overloaded or cut off; check it with `redlock status`")
+            NodeFault(
+                .stalled, "is connected and does not respond: it is stalled, overloaded or partitioned; check it with `redlock status`")
         case .refusesWrites: node.servingFault
         case .serving: peers.fault
         case .down, .unfit: nil

@@ -89,7 +89,7 @@ struct NodeLog {
         let node = nodes[id.index]
         guard let fault = node.lastLockError, fault.kind == .denied, deniedReleases.admit(at: now) else { return }
         logger.log(
-            .warning, "a node denies releases, so locks stay taken there until they expire", resource: resource, node: node.endpoint,
+            .warning, "a node denies releases, so locks stay held there until they expire", resource: resource, node: node.endpoint,
             reason: fault.detail)
     }
 
@@ -125,19 +125,19 @@ struct NodeLog {
         let node = nodes[id.index]
         let primary = node.failoverStatus?.location.address.text ?? "the new primary"
         guard outcome != .heir else {
-            logger.log(.notice, "a node has failed over", node: node.endpoint, reason: "\(primary) has all locks, and votes at once")
+            logger.log(.notice, "a node has failed over", node: node.endpoint, reason: "\(primary) has all locks, and votes immediately")
             return
         }
         let pause = node.expectedQuarantineLeft(at: now) ?? .zero
         guard reporter?.notePause(of: id, runID: node.identity?.runID, until: now + pause, at: now) == true else { return }
         logger.log(
             .notice, "a node has failed over or restarted", node: node.endpoint,
-            reason: "\(primary) may lack locks, so it is paused for \(pause.rounded)")
+            reason: "\(primary) may be missing locks, so it is paused for \(TimeText.span(pause))")
     }
 
     /// Logs that a node has begun to pause because of an eviction or a flush.
     func warnOfKeyLoss(on id: NodeID, _ pause: KeyLossPause) {
-        let time = pause.timeLeft.map { "paused for \($0.rounded)" } ?? "paused"
+        let time = pause.timeLeft.map { "paused for \(TimeText.span($0))" } ?? "paused"
         logger.log(.warning, "a node may have lost locks", node: nodes[id.index].endpoint, reason: "\(time): \(pause.cause.detail)")
     }
 

@@ -29,7 +29,7 @@ struct PeerLog {
     func reportLongerPause(_ pause: Nanoseconds, of peer: ConnectedClient) {
         logger?.log(
             .notice, "another client needs longer pauses, so this client keeps them too until it exits",
-            reason: "\(peer) has a larger maxTTL, driftFactor or failover, so a pause lasts \(pause.rounded)")
+            reason: "\(peer) has a larger maxTTL, driftFactor or failover, so a pause lasts \(TimeText.span(pause))")
     }
 
     func reportRefusal(_ fault: NodeFault) {

@@ -39,7 +39,7 @@ final class WitnessMonitor {
                 reason: survey.shortage(of: noun))
         } else if dissenters.isEmpty, !reported.isEmpty {
             reported = []
-            logger.log(.notice, "all hosts in a node's URL name its primary again", node: node.endpoint)
+            logger.log(.notice, "all hosts in a node's URL report its primary again", node: node.endpoint)
         }
     }
 }

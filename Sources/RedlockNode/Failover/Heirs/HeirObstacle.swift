@@ -40,31 +40,31 @@ package enum HeirObstacle: String, CaseIterable, Error, Sendable {
     package var explanation: String {
         switch self {
         case .unrecorded: "no client has found the new primary yet, so its pause has not begun to run out; start a client"
-        case .formerPaused: "the former primary was still paused itself; let a pause end before the next failover"
-        case .formerLostKeys: "the former primary had recently evicted keys or been flushed; let that pause end before the next failover"
+        case .formerPaused: "the old primary was still paused itself; let a pause end before the next failover"
+        case .formerLostKeys: "the old primary had recently evicted keys or been flushed; let that pause end before the next failover"
         case .tooLate:
-            "no client had confirmed the former primary recently enough; keep a client connected, "
+            "no client had confirmed the old primary recently enough; keep a client connected, "
                 + "and if maxTTL is not well above failover, raise it, \(SharedSettings.inAllClients)"
         case .skippedEpoch:
             "an epoch was skipped, so there may have been a third primary in between; keep a planned failover short, "
                 + "with three hosts in the URL and no failover=; change the URL only \(SharedSettings.inAllClients)"
         case .hiddenReplication:
             "the servers hide fields of INFO, or are older than Redis 7, so no failover of theirs can be proved lossless"
-        case .otherHistory: "the new primary did not replicate the former one up to the change, as when a Cluster's slot moves"
-        case .formerSilent: "the former primary did not answer; in a planned failover, keep it running and its connections open"
-        case .formerRestarted: "the former primary has restarted; in a planned failover, restart it only after it follows the new one"
-        case .notFollowing: "the former primary does not replicate the new one; see \"Change the primary\" in the runbook"
-        case .lostWrites: "the former primary had writes that the new one lacks; stop its writes before the promotion, as FAILOVER does"
+        case .otherHistory: "the new primary did not replicate the old one up to the change, as when a Cluster's slot moves"
+        case .formerSilent: "the old primary did not respond; in a planned failover, keep it running and its connections open"
+        case .formerRestarted: "the old primary has restarted; in a planned failover, restart it only after it follows the new one"
+        case .notFollowing: "the old primary does not replicate the new one; see \"Change the primary\" in the runbook"
+        case .lostWrites: "the old primary had writes that the new one is missing; stop its writes before the promotion, as FAILOVER does"
         case .possibleSnapshot:
-            "the former primary may have loaded a snapshot that lacks its last writes; promote the new primary before you demote it"
-        case .formerWritable: "the former primary accepts writes as a replica; unless a program needs that, set replica-read-only yes"
-        case .shardSilent: "a primary of the Cluster did not say whether it imports the locks' slot; start it, or run `redlock doctor`"
+            "the old primary may have loaded a snapshot that is missing its last writes; promote the new primary before you demote it"
+        case .formerWritable: "the old primary accepts writes as a replica; unless a program needs that, set replica-read-only yes"
+        case .shardSilent: "a primary of the Cluster did not report whether it imports the locks' slot; start it, or run `redlock doctor`"
         case .migration: "the locks' slot was migrating; complete a migration before a failover"
         case .clockUnproved:
             "a client's round trip and the lead of the new primary's clock came to over \(FailoverTiming.greatestLead), summed over "
                 + "failovers less than twice maxTTL apart; `redlock doctor` on a client's machine measures the round trip"
         case .clockAhead:
-            "the new primary's clock was over \(FailoverTiming.greatestLead) ahead of the former one's; let chrony set all clocks"
+            "the new primary's clock was over \(FailoverTiming.greatestLead) ahead of the old one's; let chrony set all clocks"
         case .otherVersion: "a client of another version found the new primary first; upgrade all clients"
         }
     }

@@ -72,7 +72,7 @@ import Testing
 
     @Test(arguments: failoverURLs)
     func `a node that fails over needs scripts and the quarantine`(url: String) throws {
-        #expect(try refusal([url]) { $0.usesScripts = false }.contains("a node that fails over needs scripts"))
+        #expect(try refusal([url]) { $0.usesScripts = false }.contains("a failover-capable node needs scripts"))
         #expect(try refusal([url]) { $0.quarantinesRestartedNodes = false }.contains("needs the quarantine"))
     }
 

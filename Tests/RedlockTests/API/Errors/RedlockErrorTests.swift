@@ -66,7 +66,7 @@ import Testing
     @Test func `the text names the type of the body's error, but not what is in it`() {
         struct Secret: Error { let password = "hunter2" }
         let text = RedlockError(.lost, "the lease is over", underlyingError: Secret()).description
-        #expect(text == "lost: the lease is over; the body then threw Secret")
+        #expect(text == "lost: the lease is over; the closure then threw Secret")
         #expect(RedlockError(.lost, "the lease is over", underlyingError: CancellationError()).description == "lost: the lease is over")
     }
 }

@@ -5,7 +5,7 @@ import Testing
 
 /// A lock keeps its rate while more calls arrive than it can serve, and the surplus gives up.
 extension RecoveryTests {
-    private static let timeoutWarning = "keep `waiting` plus the body within 80 % of their timeout"
+    private static let timeoutWarning = "keep `waiting` plus the closure within 80% of their timeout"
 
     private static let quickOverloads = [
         Case(overloading: .lock, nodes: 1, failsOver: true, clients: 8),

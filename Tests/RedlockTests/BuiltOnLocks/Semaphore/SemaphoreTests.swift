@@ -91,7 +91,7 @@ struct SemaphoreTests {
                 return await group.reduce(into: []) { $0.append($1) }
             }
             #expect(errors.allSatisfy { $0?.code == .contended && $0?.resource == "reports" })
-            #expect(errors[0]?.message == "all 1024 permits of \"reports\" are taken; try again later")
+            #expect(errors[0]?.message == "all 1024 permits of \"reports\" are held; try again later")
             // The first survey of 1024 keys on three nodes, and then some 20 commands a second for each.
             #expect(await fleet.commands() - before < 3 * (1_024 + 200))
         }

@@ -28,7 +28,7 @@ import Testing
             let redlock = try await fleet.connectedClient { $0.waitingForNodes = .zero }
             for node in 2...3 { await fleet.pause(node: node) }
             await fleet.advance(by: .seconds(3))
-            #expect(redlock.outage?.nodes.map { $0.reason?.contains("does not answer") } == [nil, true, true])
+            #expect(redlock.outage?.nodes.map { $0.reason?.contains("does not respond") } == [nil, true, true])
             await fleet.advance(by: .seconds(1))
             for _ in 0..<20 {
                 let call = TimedCall(in: fleet) { try await redlock.acquire("r") }
@@ -74,7 +74,7 @@ import Testing
             await fleet.pause(node: 2)
             await fleet.advance(by: .seconds(4))
             #expect(log.count("no further server may fail") > 0)
-            #expect(log.lines.count { $0.contains("\(fleet.urls[1]) does not answer") } == 1)
+            #expect(log.lines.count { $0.contains("\(fleet.urls[1]) does not respond") } == 1)
             await redlock.shutdown()
         }
     }
