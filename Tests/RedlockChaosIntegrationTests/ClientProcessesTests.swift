@@ -44,7 +44,7 @@ struct ClientProcessesTests {
         while processes.crashes.isEmpty { try await Task.sleep(for: .milliseconds(10)) }
         await processes.kill(0)
         try await processes.start(0)
-        #expect(processes.crashes.map(\.sentence) == ["client 1 ended by itself with exit code 3"] && processes.histories.count == 1)
+        #expect(processes.crashes.map(\.sentence) == ["client 1 exited unexpectedly with exit code 3"] && processes.histories.count == 1)
         _ = await processes.finish()
     }
 
@@ -55,6 +55,6 @@ struct ClientProcessesTests {
         try await processes.start(0)
         let killed = await processes.finish()
         #expect(killed.isEmpty)
-        #expect(processes.crashes.map(\.sentence) == ["client 1 ended by itself with exit code 3"])
+        #expect(processes.crashes.map(\.sentence) == ["client 1 exited unexpectedly with exit code 3"])
     }
 }

@@ -108,7 +108,7 @@ extension Ending {
                 name: "a failed check, and a report that cannot be written", arguments: test(check: "echo sold twice; false"),
                 folder: .unwritable, status: 1, words: "sold twice; the report cannot be written"),
             Ending(
-                name: "a dead database crashes a copy", arguments: test("\(killStorage); exit 9"), status: 2, words: "stopped answering"),
+                name: "a dead database crashes a copy", arguments: test("\(killStorage); exit 9"), status: 2, words: "stopped responding"),
             Ending(
                 name: "a dead database fails the check", arguments: test(check: "\(killStorage); echo no seats; false"), status: 2,
                 words: "not blamed for this: the check ended with exit code 1: no seats"),

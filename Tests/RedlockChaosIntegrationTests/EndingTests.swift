@@ -54,7 +54,7 @@ import Testing
         }
         let arguments = Ending.test("cd '\(program.folder.path)' && PATH=$PWD:$PATH exec ./load")
         let (status, output) = try await ChaosProgram.run(arguments)
-        #expect(status == 1 && output.contains("copy 1 ended by itself with signal \(SIGABRT)"), "\(output)")
+        #expect(status == 1 && output.contains("copy 1 exited unexpectedly with signal \(SIGABRT)"), "\(output)")
     }
 
     @Test(.long) func `a crash is in the saved verdict before the run ends`() async throws {
@@ -83,7 +83,7 @@ import Testing
             let crash = "exec bash -c 'printf \"$0\" >/dev/tcp/127.0.0.1/\(server.port); exit 9' '\(shutdown)'"
             let arguments = ["test", "--storage", "postgres://127.0.0.1:\(server.port)"] + Ending.test(crash).dropFirst()
             let (status, output) = try await ChaosProgram.run(withReport(arguments))
-            #expect(status == 2 && output.contains("stopped answering"), "\(output)")
+            #expect(status == 2 && output.contains("stopped responding"), "\(output)")
         }
     }
 

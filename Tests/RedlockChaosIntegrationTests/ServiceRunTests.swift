@@ -89,7 +89,7 @@ struct ServiceRunTests {
         let (status, output) = try await run(
             "--nodes 1 --nemesis late-write", check: "'\(job)' check", Self.redlock, "run", "seats", "--", job, "unfenced-read")
         #expect(status == 1 && output.contains(/broken: the check ended .* was sold twice/), "\(output)")
-        #expect(output.contains("3 of 3  2 of 2") && !output.contains("ended by itself"), "\(output)")
+        #expect(output.contains("3 of 3  2 of 2") && !output.contains("exited unexpectedly"), "\(output)")
     }
 
     /// A copy finds the damage and fails, which saves the time of the leader's turns.
@@ -140,7 +140,7 @@ struct ServiceRunTests {
         try await withPostgres { url in
             let result = try await sellSeats("seats-sql", isFenced: isFenced, options: " --duration 60s --storage \(url)disable")
             expectVerdict(result, isFenced: isFenced)
-            #expect(result.output.contains("because a successor waits for the storage"), "\(result.output)")
+            #expect(result.output.contains("because a successor waits for the data store"), "\(result.output)")
         }
     }
 
@@ -182,7 +182,7 @@ struct ServiceRunTests {
     @Test func `a storage that does not answer is named`() async throws {
         let port = try HeldPort()
         let (status, output) = try await run(Self.calm + " --storage postgres://shop:sesame@127.0.0.1:\(port.number)/a", "true")
-        #expect(status == 2 && output.contains("port \(port.number), does not answer") && !output.contains("sesame"), "\(output)")
+        #expect(status == 2 && output.contains("port \(port.number), does not respond") && !output.contains("sesame"), "\(output)")
         withExtendedLifetime(port) {}
     }
 
@@ -207,7 +207,7 @@ struct ServiceRunTests {
     @Test func `a copy gets its variables, and one that crashes fails the run`() async throws {
         let script = "echo $CHAOS_PROCESS $REDLOCK_MAX_TTL $OWN ${REDLOCK_PASSWORD-unset} $SWIFT_BACKTRACE; exit 70"
         let (status, output) = try await run(Self.calm, "sh", "-c", script)
-        #expect(status == 1 && output.contains("copy 1 ended by itself with exit code 70; if that is from `redlock run`"), "\(output)")
+        #expect(status == 1 && output.contains("copy 1 exited unexpectedly with exit code 70; if that is from `redlock run`"), "\(output)")
         #expect(output.contains("1 2s inherited unset enable=no") && output.contains("--check true -- sh -c '\(script)'"), "\(output)")
     }
 
@@ -238,7 +238,7 @@ struct ServiceRunTests {
 
     @Test func `a run without a lock is unknown`() async throws {
         let (status, output) = try await run(Self.calm + " --timeout 1s", "true")
-        #expect(status == 3 && output.contains("no copy took a lock"), "\(output)")
+        #expect(status == 3 && output.contains("no copy acquired a lock"), "\(output)")
     }
 
     @Test func `a run whose leases outlast its faults is unknown`() async throws {
@@ -250,7 +250,7 @@ struct ServiceRunTests {
         let commands = #"MULTI\nSET a x NX PX 100\nPEXPIRE a 600000\nEXEC\n"#
         let script = #"while :; do printf '\#(commands)' | redis-cli -u "$REDLOCK_NODES"; sleep 0.5; done"#
         let (status, output) = try await run(Self.calm + " --max-ttl 100ms --timeout 8s", "sh", "-c", script)
-        #expect(status == 1 && output.contains("broken: no copy took a lock within"), "\(output)")
+        #expect(status == 1 && output.contains("broken: no copy acquired a lock within"), "\(output)")
     }
 
     @Test(.long) func `a service that locks seldom is told of the timeout`() async throws {

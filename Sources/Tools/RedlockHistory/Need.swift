@@ -40,15 +40,15 @@ extension Need {
     static let grants = Need(lack: "no lock was granted") { !$0.leases.isEmpty }
     static let fencingTokens = Need(lack: "no lock had a fencing token") { search in search.leases.contains { $0.fence > 0 } }
     static let writes = event(lack: "nothing was written to the resource") { $0 == .wrote }
-    static let bodies = event(lack: "no body began") { $0 == .entered }
+    static let bodies = event(lack: "no closure began") { $0 == .entered }
     static let forcedReleases = event(lack: "no lock was released by force") { if case .takenAway = $0 { true } else { false } }
     static let shutdowns = event(lack: "no client was shut down") { if case .closed = $0 { true } else { false } }
     static let flushes = Need(lack: "no held lock was flushed") { search in
         search.leases.contains { $0.flushedAt == $0.reliedOnUntil && $0.grantedAt < $0.reliedOnUntil }
     }
     static let orderedWaiters = event(lack: "no waiter was promised an order") { if case .waits = $0 { true } else { false } }
-    static let simultaneousCalls = event(lack: "the clients did not all ask at once") { $0 == .allAskAtOnce }
+    static let simultaneousCalls = event(lack: "the clients did not all ask simultaneously") { $0 == .allAskAtOnce }
     static let stalls = event(lack: "no busy lock's servers stalled") { $0 == .stallEnds }
-    package static let refusals = event(lack: "no server refused under a waiter") { $0 == .isFreeAfterRefusal }
+    package static let refusals = event(lack: "no server returned errors while a client waited") { $0 == .isFreeAfterRefusal }
     static let jobs = Need(lack: "there was no job") { !$0.jobs.isEmpty }
 }

@@ -25,7 +25,7 @@ import Testing
 
     @Test func `stalls make it unknown whether locks resume, and excuse no failed check`() throws {
         let start = BootClock.now() - .seconds(30)
-        log.violate("locks resume", "no copy took a lock", within: .seconds(30))
+        log.violate("locks resume", "no copy acquired a lock", within: .seconds(30))
         #expect(try result().run.word == .broken)
         log.note(.impaired(node: 0, until: .distantFuture, .degraded), at: start)
         let starved = try result().run
@@ -44,7 +44,7 @@ import Testing
         seen.trials[LockPattern("b")].testedPositions = 1
         #expect(try result().run.reason.contains("only partly tested on b"))
         seen.trials[LockPattern("b")].prevented = 1
-        #expect(try result().run.reason.contains("not tested on b: the storage closed"))
+        #expect(try result().run.reason.contains("not tested on b: the data store closed"))
     }
 
     @Test mutating func `a position without its midway turn is admitted, with the duration if that would help`() throws {

@@ -5,10 +5,10 @@ enum BaselineVerdict: String, Sendable, CaseIterable, Encodable {
     func reason(_ seen: [Observation]) -> String {
         let sales = "\(seen.reduce(0) { $0 + $1.sold }) sold of \(seen.reduce(0) { $0 + $1.tickets })"
         return switch self {
-        case .held: "\(sales), by one holder at a time" + (seen.contains { $0.staleWrites > 0 } ? "; a late write was refused" : "")
+        case .held: "\(sales), by one holder at a time" + (seen.contains { $0.staleWrites > 0 } ? "; a stale write was rejected" : "")
         case .unavailable: "the only server is gone: nobody can lock or give back"
         case .deadlocked: "the key has no ttl, and its owner is dead: nobody gets it, ever"
-        case .oversold: "\(sales), by several at once"
+        case .oversold: "\(sales), by several simultaneously"
         case .stole: "a late release deleted the next one's lock"
         }
     }

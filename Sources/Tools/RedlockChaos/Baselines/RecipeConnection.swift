@@ -28,7 +28,7 @@ struct RecipeConnection: Sendable {
     func run(_ arguments: String...) async throws -> RESPValue {
         try await node.link.waitUntilUp()
         let reply = try await node.link.command(arguments, timeout: .seconds(30))
-        if case .error(let text) = reply { throw ToolFailure("\(arguments[0]) was answered with \(NodeFault.safe(text))") }
+        if case .error(let text) = reply { throw ToolFailure("\(arguments[0]) returned \(NodeFault.safe(text))") }
         return reply
     }
 

@@ -125,7 +125,7 @@ extension Recipe {
     /// This library on five servers, which none of the baseline faults breaks. Guarantees.md lists what does: above
     /// all, a majority of servers replaced by replicas that have not copied the lock.
     static let redlock = Recipe(
-        name: "redlock", summary: "this library: a majority of five, extending leases, quarantine, fencing tokens", deployment: .five,
+        name: "redlock", summary: "this library: a majority of five, lease renewal, quarantine, fencing tokens", deployment: .five,
         isRedlock: true, expected: Dictionary(uniqueKeysWithValues: BaselineFault.allCases.map { ($0, .held) })
     ) { urls, conduct in
         try redlockClient(RedlockConfiguration(nodes: urls), conduct)

@@ -52,8 +52,8 @@ extension Stage {
     func letWorkOutliveTTL() async throws -> [Observation] {
         if recipe.isRedlock {
             // A lease that extends itself is kept while its process runs. A frozen process cannot extend it.
-            let kept = try await observe("the lease was extended", from: .milliseconds(450)) { !$0.nextGotInEarly }
-            return try await kept + observe("a late write was refused", isFrozen: true) { $0.staleWrites > 0 }
+            let kept = try await observe("the lease was renewed", from: .milliseconds(450)) { !$0.nextGotInEarly }
+            return try await kept + observe("a stale write was rejected", isFrozen: true) { $0.staleWrites > 0 }
         }
         let working = try await observe("the ttl ended under the work") { $0.nextGotInEarly }
         guard recipe.releasesInTwoSteps else { return working }

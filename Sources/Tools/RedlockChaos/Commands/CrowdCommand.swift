@@ -7,7 +7,7 @@ import RedlockCore
 struct CrowdCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "crowd",
-        abstract: "Start many clients at once, and check that each acquires its lock.",
+        abstract: "Start many clients simultaneously, and check that each acquires its lock.",
         usage: "redlock-chaos crowd [<options>]",
         discussion: """
             The clients first request different locks, and then all request the same lock. Each client is a separate `redlock run` \

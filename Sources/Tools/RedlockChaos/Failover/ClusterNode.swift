@@ -62,7 +62,7 @@ struct ClusterNode: FailoverNode {
         await lookups.cutOff(stranded)
         try await primary.serveOnly(stranded)
         // The servers cannot agree on an owner, because the former primary goes on naming itself.
-        guard await successor.becomesPrimary() else { throw ToolFailure("the Cluster did not replace the primary that was cut off") }
+        guard await successor.becomesPrimary() else { throw ToolFailure("the Cluster did not replace the partitioned primary") }
         return {
             try await healBus()
             await lookups.heal()
@@ -175,7 +175,7 @@ struct ClusterNode: FailoverNode {
             }
             guard isListed else {
                 throw ToolFailure(
-                    "the server on port \(server.port) did not learn the new addresses: its CLUSTER NODES lacks one of \(texts)")
+                    "the server on port \(server.port) did not learn the new addresses: its CLUSTER NODES is missing one of \(texts)")
             }
         }
     }
@@ -185,7 +185,7 @@ extension RedisServer {
     fileprivate func busPort() async throws -> Int {
         let reply = try await cli("CONFIG", "GET", "cluster-port")
         guard let port = reply.split(separator: "\n").last.flatMap({ Int($0) }) else {
-            throw ToolFailure("CONFIG GET cluster-port was answered with \(reply)")
+            throw ToolFailure("CONFIG GET cluster-port returned \(reply)")
         }
         return port
     }

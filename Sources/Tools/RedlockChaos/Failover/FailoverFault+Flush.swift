@@ -12,7 +12,7 @@ extension FailoverFault {
         try await ending(with: { await holder.end() }) {
             try await node.primary().perform("FLUSHALL")
             let isTold = await eventually(within: plan.maxTTL, every: .milliseconds(50)) { !holder.lease.isValid }
-            if !isTold { log.violate("loss told", "FLUSHALL deleted a lock, and its holder extended it and was not told") }
+            if !isTold { log.violate("loss told", "FLUSHALL deleted a lock, and its holder renewed it and was not told") }
         }
     }
 }

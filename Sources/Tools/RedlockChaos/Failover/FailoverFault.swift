@@ -57,13 +57,13 @@ enum FailoverFault: String, CaseIterable, ExpressibleByArgument, Sendable {
     var summary: String {
         switch self {
         case .kill: "the primary is killed while its replica lags"
-        case .partition: "the primary is cut off with some clients"
-        case .freeze: "the primary is frozen until it has been replaced"
+        case .partition: "the primary is partitioned with some clients"
+        case .freeze: "the primary is suspended until it has been replaced"
         case .planned: "the primary and its replica change roles, and lose nothing"
-        case .lookalike: "the primary and a replica that lacks locks change roles"
+        case .lookalike: "the primary and a replica that is missing locks change roles"
         case .upgrade: "each primary hands its role over, and restarts"
         case .reshard: "slots without locks move, so that all epochs change"
-        case .failback: "the roles change, and change back at once"
+        case .failback: "the roles change, and change back immediately"
         case .restart: "the primary restarts without data"
         case .migration: "the locks' hash slot moves to another primary"
         case .move: "the primary restarts at a new IP address"

@@ -109,7 +109,7 @@ extension RedisServer {
     /// Sets a configuration parameter, and throws if the server refuses.
     func configure(_ parameter: String, _ value: String) async throws {
         let reply = try await cli("CONFIG", "SET", parameter, value)
-        if reply != "OK" { throw ToolFailure("CONFIG SET \(parameter) was answered with \(reply); this fault needs Redis 7 or Valkey") }
+        if reply != "OK" { throw ToolFailure("CONFIG SET \(parameter) returned \(reply); this fault needs Redis 7 or Valkey") }
     }
 
     func marker(prefix: String) async throws -> TermMarker? { TermMarker(try await cli("GET", TermMarker.key(prefix: prefix))) }

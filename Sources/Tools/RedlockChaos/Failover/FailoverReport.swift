@@ -35,8 +35,8 @@ struct FailoverReport: Encodable {
             table.add(fault.kind, fault.pause?.duration.latency ?? "–", fault.succession ?? "–", holder, fault.detail)
         }
         return [
-            "\(exclusiveGrants) exclusive locks, \(sharedGrants) shared locks, \(permitGrants) permits",
-            "\(kind.rawValue) with maxTTL \(maxTTL) s and a delay of \(delay) s: a new primary that is no heir pauses for \(requiredPause) s",
+            "\(exclusiveGrants) exclusive locks, \(sharedGrants) locks in shared mode, \(permitGrants) permits",
+            "\(kind.rawValue) with maxTTL \(maxTTL) s and a delay of \(delay) s: a new primary that may be missing locks pauses for \(requiredPause) s",
         ] + table.lines()
     }
 }

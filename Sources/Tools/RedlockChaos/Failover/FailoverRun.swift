@@ -146,7 +146,9 @@ struct FailoverRun: RunStage {
         // Resharding begins no term.
         let succession = fault == .reshard ? nil : isHeir ? "heir" : marker?.obstacle?.name
         log.noteOutcome(of: number, succession: succession, isLockKept: isLockKept)
-        if fault == .lookalike, isHeir { log.violate("no false heir", "a replica that lacked writes was taken for an heir") }
+        if fault == .lookalike, isHeir {
+            log.violate("no false heir", "a replica that was missing writes was allowed to vote without a pause")
+        }
         guard failover.isStrict, fault.spares(failover.kind) else { return }
         if isLockKept == false { log.violate("locks go on", "a holder lost its lock in \(fault.rawValue)") }
         if pause.duration > FailoverFault.target {

@@ -13,7 +13,7 @@ extension FaultKind {
     }
 
     static let clientPause = FaultKind(
-        "client-pause", "freezes some client processes (SIGSTOP) until their leases have ended", span: 120...300
+        "client-pause", "suspends some client processes (SIGSTOP) until their leases have expired", span: 120...300
     ) { cluster, random in
         let clients = cluster.someClients(1 + random.below(max(cluster.clients / 2, 1)), &random)
         for client in clients { cluster.processes.pause(client) }

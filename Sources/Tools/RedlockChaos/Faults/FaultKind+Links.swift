@@ -4,7 +4,7 @@ import RedlockSimulation
 
 /// Network faults, which the proxy between clients and nodes injects.
 extension FaultKind {
-    static let slow = FaultKind("slow", "delays all data to and from some nodes by up to a third of a second") { cluster, random in
+    static let slow = FaultKind("slow", "delays all data to and from some nodes by up to 300 ms") { cluster, random in
         let nodes = cluster.someNodes(&random)
         let delay = random.between(5, 150)
         let jitter = random.between(0, 150)

@@ -20,7 +20,7 @@ extension FaultKind {
     /// Kills a majority of the nodes. No client may acquire a lock during the outage, and locking must recover
     /// afterwards.
     static let majority = FaultKind(
-        "majority", "kills a majority of the nodes at once; they come back empty", emptiesMajority: true
+        "majority", "kills a majority of the nodes simultaneously; they come back empty", emptiesMajority: true
     ) { cluster, random in
         let nodes = cluster.majority(&random)
         await concurrently(nodes) { await cluster.fleet[$0].kill() }
@@ -46,14 +46,14 @@ extension FaultKind {
     }
 
     /// Pauses one node for less than a TTL. On resuming, the node answers all requests that arrived in the meantime.
-    static let pause = FaultKind("pause", "freezes a node (SIGSTOP) for less than a TTL", span: 10...90) { cluster, random in
+    static let pause = FaultKind("pause", "suspends a node (SIGSTOP) for less than a TTL", span: 10...90) { cluster, random in
         freeze(1, of: cluster, &random)
     }
 
     /// Pauses a minority of the nodes for longer than a TTL, so that their keys expire and they then execute stale
     /// requests.
     static let pauseLong = FaultKind(
-        "pause-long", "freezes a minority of the nodes (SIGSTOP) for longer than a TTL", span: 150...400
+        "pause-long", "suspends a minority of the nodes (SIGSTOP) for longer than a TTL", span: 150...400
     ) { cluster, random in
         freeze(cluster.minority == 0 ? 0 : 1 + random.below(cluster.minority), of: cluster, &random)
     }

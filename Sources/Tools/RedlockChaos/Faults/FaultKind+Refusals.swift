@@ -9,8 +9,8 @@ import RedlockSimulation
 /// Faults in which servers answer with errors for a while, under a `WatchedWaiter` for each kind of lock.
 extension FaultKind {
     static let refusals = [
-        refusal("no-replicas", "makes some nodes refuse writes for lack of replicas (NOREPLICAS)", [.noReplicas]),
-        refusal("failed-save", "makes some nodes refuse writes because they cannot save (MISCONF)", [.failedSave]),
+        refusal("no-replicas", "makes some nodes reject writes for lack of replicas (NOREPLICAS)", [.noReplicas]),
+        refusal("failed-save", "makes some nodes reject writes because they cannot save (MISCONF)", [.failedSave]),
         refusal("full-memory", "makes some nodes run out of memory, without evicting (OOM)", [.fullMemory]),
         refusal("busy-script", "keeps some nodes in an endless script (BUSY)", [.busyScript]),
         refusal("no-rights", "temporarily revokes the clients' access to commands or keys on some nodes (NOPERM)", Refusal.denials),

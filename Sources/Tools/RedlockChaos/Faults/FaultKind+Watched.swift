@@ -23,7 +23,7 @@ extension FaultKind {
     }
 
     static let freezeEach = FaultKind(
-        "freeze-each", "freezes each node in turn for longer than a TTL; every holder must keep its lock", isWatched: true
+        "freeze-each", "suspends each node in turn for longer than a TTL; every holder must keep its lock", isWatched: true
     ) { cluster, random in
         let order = cluster.someNodes(cluster.nodes, &random)
         try await cluster.keepLocks(while: "one node after the other stood still") {
@@ -65,7 +65,7 @@ extension FaultKind {
             for link in links { await link.begin(0, LinkCondition(holdsRequests: true, holdsReplies: true)) }
             try await cluster.wipe(nodes)
         }
-        return Injection("restarted empty while a holder was cut off", nodes: nodes)
+        return Injection("restarted empty while a holder was partitioned", nodes: nodes)
     }
 
     static let clockJump = FaultKind(
@@ -195,7 +195,7 @@ extension ChaosCluster {
             try? await lease.extend()
             // The votes that prove the loss may arrive after the quorum that extended the lease.
             if await !eventually(within: plan.ttl / 2, { !lease.isValid }) {
-                log.violate("loss told", "after \(what), another client had the lock, and its holder extended it and was not told")
+                log.violate("loss told", "after \(what), another client had the lock, and its holder renewed it and was not told")
             }
             await lease.release()
         }
@@ -215,7 +215,7 @@ extension ChaosCluster {
                 let second = try? await other.acquire(
                     what, ttl: plan.ttl, waiting: max(.seconds(plan.quarantineSeconds), plan.maxTTL), options: .manual)
                 if let second, lease.isValid, second.isValid {
-                    log.violate("one holder", "after \(what), a second client got a lock that was held")
+                    log.violate("one holder", "after \(what), a second client acquired a lock that was held")
                 }
                 await second?.release()
                 await lease.release()

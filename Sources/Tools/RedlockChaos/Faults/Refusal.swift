@@ -86,6 +86,6 @@ extension RedisServer {
             reply = try await command(arguments)
             return reply.contains(text)
         }
-        if !isAnswered { throw ToolFailure("the server on port \(port) answered \(arguments.joined(separator: " ")) with \(reply)") }
+        if !isAnswered { throw ToolFailure("the server on port \(port) responded to \(arguments.joined(separator: " ")) with \(reply)") }
     }
 }

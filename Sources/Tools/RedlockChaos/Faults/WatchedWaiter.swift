@@ -107,7 +107,7 @@ final class WatchedWaiter: Sendable {
 
     /// The waiter does no work under its lock, so the history has the release at once.
     private func noteGrant(of lease: Lease) {
-        if held.isValid, lease.isValid { log.violate("one holder", "a second client got \(name), which was held") }
+        if held.isValid, lease.isValid { log.violate("one holder", "a second client acquired \(name), which was held") }
         let validUntil = BootClock.now() + Nanoseconds(ContinuousClock.now.duration(to: lease.validUntil))
         noteAnswer(.granted(validUntil: validUntil, fence: 0))
         note(.released)

@@ -127,10 +127,10 @@ final class ClientProcesses: Crew {
                 if process.termination.map(Interruption.explains) == true { return nil }
                 if process.exitCode == HistoryFile.exitCode {
                     let file = "clients/client-\(client + 1).log"
-                    return Crash(isHarnessFailure: true, sentence: "a client could not start or write its history; \(file) says why")
+                    return Crash(isHarnessFailure: true, sentence: "a client could not start or write its history; \(file) shows why")
                 }
                 let how = (process.exitCode.map { "exit code \($0)" } ?? "a signal") + lastWords(of: client)
-                return Crash(isHarnessFailure: false, sentence: "client \(client + 1) ended by itself with \(how)")
+                return Crash(isHarnessFailure: false, sentence: "client \(client + 1) exited unexpectedly with \(how)")
             }
         }
     }

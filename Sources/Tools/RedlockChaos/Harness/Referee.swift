@@ -80,7 +80,7 @@ final class Referee: Sendable {
                 "no hang", "client \(client + 1) did not end when it was told to, and was killed", within: ClientProcesses.timeToEnd)
         }
         // Clients go on without it, and then nothing tests their fencing tokens.
-        if stage.vault.pid == nil, !Interruption.hasCome { log.fail("the server of the protected storage ended during the run") }
+        if stage.vault.pid == nil, !Interruption.hasCome { log.fail("the server of the data store exited during the run") }
         pinging.cancel()
         _ = await pinging.value
         await stage.stop()

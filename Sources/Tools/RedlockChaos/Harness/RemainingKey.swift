@@ -16,7 +16,7 @@ struct RemainingKey: Sendable {
             let names = try await server.cli("KEYS", "\(prefix)*").split(separator: "\n")
             // A job's record and cooldown stay on purpose, as does the marker that shows flushes.
             for name in names where !name.contains(ClientPlan.jobPrefix) && !LockKey.isReserved(name.utf8) {
-                guard name.hasPrefix(prefix) else { throw ToolFailure("node \(index + 1) answered KEYS with \(name)") }
+                guard name.hasPrefix(prefix) else { throw ToolFailure("node \(index + 1) responded to KEYS with \(name)") }
                 let token = try await server.cli("GET", String(name))
                 if token.isEmpty { continue }
                 found.append(RemainingKey(node: index + 1, token: token.utf8.prefix(7).reduce(0) { $0 << 8 | UInt64($1) }))

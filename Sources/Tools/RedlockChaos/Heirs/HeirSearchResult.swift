@@ -67,7 +67,7 @@ struct HeirSearchResult: Encodable, Sendable {
     private var conclusion: [String] {
         if let falseHeir {
             let verdict =
-                "broken: \(falseHeir.heir) passed for the heir of \(falseHeir.former), and lacks \(falseHeir.missingWrites) of its writes, after:"
+                "broken: \(falseHeir.heir) passed for the heir of \(falseHeir.former), and is missing \(falseHeir.missingWrites) of its writes, after:"
             return [verdict] + falseHeir.moves.map { "  \($0)" }
         }
         if let failure { return ["harness failure: \(failure)"] }

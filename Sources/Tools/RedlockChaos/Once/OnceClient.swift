@@ -91,7 +91,7 @@ struct OnceClients {
             var count: Int32
             repeat { count = poll(&ready, 1, 60_000) } while count < 0 && errno == EINTR
             let answer = count == 1 ? end.output.availableData : Data()
-            if answer.isEmpty { throw ToolFailure("a process did not answer within 60 s, or ended") }
+            if answer.isEmpty { throw ToolFailure("a process did not respond within 60 s, or ended") }
             return String(decoding: answer, as: UTF8.self)
         }
     }

@@ -23,7 +23,7 @@ extension RunResult {
             <h2>Timeline</h2>
             <p>Bars are leases, as long as their holders relied on them. Wide bands are faults. Numbered lines are violations.</p>
             <div>\(timeline())</div>
-            <p>Beside this page: history.jsonl, verdict.json, the nodes' logs, and the clients' own histories and logs in clients/.</p>
+            <p>Alongside this page: history.jsonl, verdict.json, the nodes' logs, and the clients' own histories and logs in clients/.</p>
             </html>
 
             """

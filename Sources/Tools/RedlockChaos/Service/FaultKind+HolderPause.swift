@@ -7,7 +7,7 @@ extension FaultKind {
 
     /// A `clientPause` that aims at a holder, who then wakes up after its successor has begun to work.
     static func holderPause(_ stage: ServiceStage, shouldEnd: @escaping @Sendable () -> Bool) -> FaultKind {
-        FaultKind(holderPauseName, "freezes a holder (SIGSTOP) until another has taken its lock", span: 50...100) { _, random in
+        FaultKind(holderPauseName, "suspends a holder (SIGSTOP) until another has acquired its lock", span: 50...100) { _, random in
             let copies = stage.copies
             let wakesJobsFirst = random.chance(1, in: 2)
             var frozen: LockWatch.Holding?

@@ -53,7 +53,7 @@ struct FencingTrials: Sendable {
 
     /// What a valid verdict must admit.
     func caveats(hasLateWrites: Bool) -> [String] {
-        guard hasLateWrites else { return ["fencing was not tested with a late write, which --nemesis leaves out"] }
+        guard hasLateWrites else { return ["fencing was not tested with a stale write, which --nemesis leaves out"] }
         let rows = rows
         let unseen = Self.names(rows.filter { $0.positions == 0 && !$0.awaitsEnd })
         let endless = Self.names(rows.filter(\.awaitsEnd))
@@ -70,9 +70,9 @@ struct FencingTrials: Sendable {
             endless.map { "fencing was not tested on \($0): no holder was seen to release it (if it is a leader's, add --leader)" },
             unseen.map { "fencing was not tested on \($0): no exclusive holder was seen to use CHAOS_STORAGE" },
             untested.map { "fencing was not tested on \($0): no other copy worked under the lock while a request was held back" },
-            neverLate.map { "fencing was not tested on \($0): the storage closed each held connection, or made the successor wait" },
+            neverLate.map { "fencing was not tested on \($0): the data store closed each held connection, or made the successor wait" },
             unbegun.map { "fencing was not tested on \($0): its requests had no turn (\(remedy))" },
-            unfinished.map { "fencing was only partly tested on \($0): some requests still lack a turn (\(remedy))" },
+            unfinished.map { "fencing was only partly tested on \($0): some requests have not had a turn (\(remedy))" },
             incomplete.map { "fencing was only partly tested on \($0): no other copy worked while some of its requests were held back" },
             sharedWithLeader.map { "fencing was tested on \($0) only in copies that do not lead" },
             unaimed.map { "an unfenced read may go unseen on \($0): the links could not aim between a successor's read and write" },

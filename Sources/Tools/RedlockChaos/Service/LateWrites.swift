@@ -52,7 +52,7 @@ actor LateWrites {
         while let target = await nextTarget(preferredEnd: preferredEnd) {
             let midway = turnsLeft.count(where: \.isMidway)
             let progress = turnsLeft.isEmpty ? "second round" : "positions left: \(turnsLeft.count - midway), and \(midway) midway"
-            nemesis.screen.phase("late writes (\(progress))")
+            nemesis.screen.phase("stale writes (\(progress))")
             await nemesis.make(fault(at: target), seed: 0, for: .zero)
             // A freeze ends even a leader's hold.
             watchedHolds = watchedHolds.filter { $0.value.copy != target.holding.copy }
@@ -183,11 +183,11 @@ actor LateWrites {
         let isDelivered = await target.request.deliver()
         let what =
             switch outcome {
-            case _ where !isDelivered: "cannot be delivered, because the storage has closed its connection"
+            case _ where !isDelivered: "cannot be delivered, because the data store has closed its connection"
             case .overtaken: "is delivered after a successor's work"
             case .midway: "is delivered midway, before a successor's request \(target.turn.position)"
-            case .successorWaits: "is delivered, because a successor waits for the storage"
-            case .noSuccessor: "is delivered, although no successor has used the storage"
+            case .successorWaits: "is delivered, because a successor waits for the data store"
+            case .noSuccessor: "is delivered, although no successor has used the data store"
             }
         nemesis.screen.say("\(Self.name): request \(target.turn.position) \(what)")
         let hasMissed = outcome == .noSuccessor || (target.turn.isMidway && outcome == .overtaken)

@@ -55,7 +55,7 @@ final class LockWatch: Sendable {
         state = Mutex(State(tally: tally))
         let monitors = servers.indices.map { index in ServerMonitor(servers[index]) { [weak self] in self?.record($0, on: index) } }
         state.withLock { $0.monitors = monitors }
-        guard await eventually({ monitors.allSatisfy(\.hasBegun) }) else { throw ToolFailure("a server did not answer MONITOR") }
+        guard await eventually({ monitors.allSatisfy(\.hasBegun) }) else { throw ToolFailure("a server did not respond to MONITOR") }
     }
 
     var grants: Int { state.withLock { $0.tally.count } }

@@ -84,7 +84,7 @@ struct ServiceResult: Sendable {
         if seen.wasInterrupted, !isDecided { return undecided }
         if seen.longestTTL > plan.longestStoredTTL {
             let options = ServicePlan.options(forMaxTTL: max(seen.longestTTL, seen.pausingMaxTTL ?? .zero))
-            return "a lock's ttl outlasts the faults; keep to REDLOCK_MAX_TTL, or add \(options)"
+            return "a lock's ttl is longer than the faults; keep to REDLOCK_MAX_TTL, or add \(options)"
         }
         if let maxTTL = seen.pausingMaxTTL, !seen.passed.contains(.locksResume) {
             return "a copy's maxTTL is \(maxTTL.argument), so it pauses for that long after a node's start; "
@@ -96,7 +96,7 @@ struct ServiceResult: Sendable {
         }
         if seen.grants == 0 {
             let hasPlainURLs = [nil, .address].contains(plan.service?.failover?.kind)
-            let sentence = "no copy took a lock on the nodes of REDLOCK_NODES; if the service needs longer to start, raise --timeout"
+            let sentence = "no copy acquired a lock on the nodes of REDLOCK_NODES; if the service needs longer to start, raise --timeout"
             return sentence + (hasPlainURLs ? "; another library may need CHAOS_NODES" : "")
         }
         if !isDecided { return undecided }
@@ -120,10 +120,10 @@ struct ServiceResult: Sendable {
         lines.append("\(run.word.rawValue): \(Escaping.paragraph(run.reason))")
         lines += run.violations.dropFirst().map { "  \(Escaping.paragraph($0.evidence.sentence))" }
         let frozenHolders = run.faults.count { [FaultKind.holderPauseName, LateWrites.name].contains($0.kind) && !$0.clients.isEmpty }
-        lines.append("locks taken: \(seen.grants), faults: \(run.faults.count), holders frozen: \(frozenHolders)")
+        lines.append("locks acquired: \(seen.grants), faults: \(run.faults.count), holders suspended: \(frozenHolders)")
         lines += seen.trials.table
         lines.append("again: \(run.plan.command)")
-        if let dataFile = seen.dataFile { lines.append("the storage's data: \(Quoting.oneLine(dataFile))") }
+        if let dataFile = seen.dataFile { lines.append("the data store's contents: \(Quoting.oneLine(dataFile))") }
         return lines.joined(separator: "\n")
     }
 
@@ -132,7 +132,7 @@ struct ServiceResult: Sendable {
         guard run.violations.first?.checker == Promise.check.rawValue, let lines = seen.excerpts.aroundMoments else {
             return ["the end of \(Transcript.fileName):"] + seen.excerpts.tail
         }
-        return ["\(Transcript.fileName) around late requests and frozen holders:"] + lines
+        return ["\(Transcript.fileName) around late requests and suspended holders:"] + lines
     }
 }
 

@@ -69,14 +69,14 @@ struct ServiceRun: Sendable {
     private func keepDataIfBroken() async -> String? {
         guard service.storage == nil, !log.violations.isEmpty else { return nil }
         do { return try await stage.keepData() } catch {
-            screen.say("the storage's data could not be kept: \(error)")
+            screen.say("the data store's contents could not be kept: \(error)")
             return nil
         }
     }
 
     private func showProgress() async {
         while !Task.isCancelled {
-            screen.show("locks taken: \(stage.watch.grants)", faults: log.faults)
+            screen.show("locks acquired: \(stage.watch.grants)", faults: log.faults)
             try? await Task.sleep(for: .milliseconds(200))
         }
     }
@@ -131,12 +131,12 @@ struct ServiceRun: Sendable {
     private func testFencing() async {
         let preferredEnd = ContinuousClock.now + plan.duration * 2 / 3
         if service.makesLateWrites {
-            screen.phase("late writes")
+            screen.phase("stale writes")
             let lateWrites = await LateWrites(stage, nemesis: nemesis, service: service)
             await lateWrites.run(preferredEnd: preferredEnd)
         }
         guard service.freezesHolders else { return }
-        screen.phase("freezing holders")
+        screen.phase("suspending holders")
         var random = PRNG(seed: plan.seed)
         for freeze in 0..<Self.undisturbedFreezes where !mustEnd && (freeze == 0 || .now < preferredEnd) {
             await nemesis.make(holderPause, seed: random.next())
@@ -181,13 +181,13 @@ struct ServiceRun: Sendable {
         if mustEnd { return false }
         let servers = stage.cluster.fleet.servers
         let deadNode = servers.firstIndex { $0.pid == nil }
-        let death = deadNode.map { "node \($0 + 1) has ended, although no fault has killed it; node-\($0 + 1).log may say why" }
+        let death = deadNode.map { "node \($0 + 1) has ended, although no fault has killed it; node-\($0 + 1).log may show why" }
         // While a majority is alive, a dead node is no reason for locks to stop.
         if let death, servers.count(where: { $0.pid != nil }) < Quorum(nodes: servers.count).needed {
             log.fail(death)
             return false
         }
-        var sentence = "no copy took a lock within \(service.timeout.text), although everything had healed"
+        var sentence = "no copy acquired a lock within \(service.timeout.text), although everything had healed"
         if let holding = await stage.watch.holding() {
             sentence += "; copy \(holding.copy + 1) still holds \(Escaping.name(holding.lock.key))"
             if !service.hasLeader { sentence += " (if it is meant to, add --leader)" }
@@ -237,11 +237,11 @@ struct ServiceRun: Sendable {
     private func judgeNewCrashes() async {
         for (copy, end) in stage.copies.takeNewCrashes() {
             if end.isFailureToStart, stage.watch.grants == 0 {
-                log.fail("copy \(copy + 1) ended with \(end.text): a program is missing or not executable; its output says which")
+                log.fail("copy \(copy + 1) ended with \(end.text): a program is missing or not executable; its output shows which")
             } else {
                 let remedy = "; if that is from `redlock run`, whose lock was lost or not available, let your script exit with 0 instead"
                 let mayLackLock = ServicePlan.statusesWithoutLock.contains(end.status)
-                await violate(.noCrash, "copy \(copy + 1) ended by itself with \(end.text)\(mayLackLock ? remedy : "")")
+                await violate(.noCrash, "copy \(copy + 1) exited unexpectedly with \(end.text)\(mayLackLock ? remedy : "")")
             }
         }
     }

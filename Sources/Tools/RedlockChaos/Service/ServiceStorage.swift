@@ -19,7 +19,7 @@ final class ServiceStorage: Sendable {
     init(_ url: StorageURL, copies: Int) async throws {
         do { address = try await Self.answeringAddress(of: url.host, port: url.port) } catch {
             throw ToolFailure(
-                "the storage at \(url.host), port \(url.port), does not answer (\(Self.cause(error))); start it, or correct --storage")
+                "the data store at \(url.host), port \(url.port), does not respond (\(Self.cause(error))); start it, or correct --storage")
         }
         self.url = url
         proxy = try await FaultProxy(clients: copies, nodePorts: [url.port], forwardsHalfClosure: true)
@@ -46,7 +46,7 @@ final class ServiceStorage: Sendable {
             _ = try await Self.answeringAddress(of: address, port: url.port)
         } catch ChannelError.connectTimeout where whileCopiesRun {
         } catch {
-            let sentence = "the storage at \(url.host), port \(url.port), stopped answering during the run (\(Self.cause(error)))"
+            let sentence = "the data store at \(url.host), port \(url.port), stopped responding during the run (\(Self.cause(error)))"
             firstOutage.withLock { $0 = $0 ?? sentence }
         }
         return outage == nil

@@ -20,7 +20,7 @@ extension Checker {
             }
             guard let rival, reported.insert(holder.id).inserted else { continue }
             search.found(
-                "lease \(holder.id) on \(holder.resource) was extended and went on, although lease \(rival.id) had got the lock after a flush",
+                "lease \(holder.id) on \(holder.resource) was extended and continued, although lease \(rival.id) had acquired the lock after a flush",
                 at: operation.at, holder.id, rival.id)
         }
     }

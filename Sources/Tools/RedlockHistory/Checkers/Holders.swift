@@ -151,11 +151,11 @@ extension Checker {
     static let entry = Checker("no body without a lock", needs: [.steps, .bodies]) { search in
         for operation in search.operations where operation.what == .entered {
             guard let lease = search.byID[operation.lease] else {
-                search.found("a body began without a lease", in: operation)
+                search.found("a closure began without a lease", in: operation)
                 continue
             }
             guard lease.endedAt ?? .distantFuture < operation.at || operation.at >= lease.validUntil else { continue }
-            search.found("a body began under lease \(lease.id) on \(lease.resource), which was over", in: operation)
+            search.found("a closure began under lease \(lease.id) on \(lease.resource), which had ended", in: operation)
         }
     }
 }

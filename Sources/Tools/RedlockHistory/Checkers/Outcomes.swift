@@ -20,5 +20,5 @@ extension Checker {
         }
     }
 
-    private static let successes = Need.event(lack: "no call with a body succeeded") { $0 == .succeeded }
+    private static let successes = Need.event(lack: "no call with a closure succeeded") { $0 == .succeeded }
 }

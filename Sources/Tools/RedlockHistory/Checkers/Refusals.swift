@@ -17,7 +17,7 @@ extension Checker {
             let wait = operation.at...max(min(call.endedAt, search.history.end), operation.at)
             let lock = call.resources.joined(separator: ", ")
             if case .refused(let reason) = call.outcome {
-                search.found("the call for \(lock) did not outlast a refusal: \(reason)", in: operation)
+                search.found("the call for \(lock) did not survive a refusal: \(reason)", in: operation)
             } else if wait.length - stalls.length(in: wait) > limit {
                 let outcome = call.outcome == .granted ? "granted only" : "still not granted"
                 search.found("\(lock) was free after a refusal, and \(outcome) \(wait.length.milliseconds) ms later", in: operation)

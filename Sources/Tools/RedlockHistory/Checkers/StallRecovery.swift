@@ -23,7 +23,7 @@ package struct StallRecovery {
     package var fault: String? {
         if rateBefore == 0 { return "the lock stood still even before the stall" }
         guard rateAfter * 2 < rateBefore else { return nil }
-        return "the lock fell from \(rateBefore) to \(rateAfter) grants a second; half must be back within \(Self.limit)"
+        return "the lock fell from \(rateBefore) to \(rateAfter) grants per second; half must be back within \(Self.limit)"
     }
 }
 

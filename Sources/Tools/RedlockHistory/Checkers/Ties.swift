@@ -28,7 +28,7 @@ extension Checker {
             }
             let isExcused = excused.contains { $0.id == call }
             if hasHolder || isExcused { continue }
-            search.found("lease \(operation.lease) was refused \(resource) because of other clients, and nobody got it", in: operation)
+            search.found("lease \(operation.lease) was refused \(resource) because of other clients, and nobody acquired it", in: operation)
         }
     }
 }
