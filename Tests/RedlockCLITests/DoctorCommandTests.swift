@@ -307,7 +307,7 @@ extension EndToEnd {
             try await withRedisServer(.init(tls: authority.certificate(), extra: ["tls-auth-clients yes"])) { server in
                 let program = Program(nodes: ["\(server.url)&cert=\(client.certificatePath)&key=\(client.keyPath)"])
                 let output = try await program("doctor", "--json", "--timeout=20s").output
-                let isSaid = output.contains(/the certificate of 1 server ends in \d\d days; those of CAs and clients are not checked/)
+                let isSaid = output.contains(/the certificate of 1 server expires in \d\d days; those of CAs and clients are not checked/)
                 #expect(isSaid, "\(output)")
             }
         }

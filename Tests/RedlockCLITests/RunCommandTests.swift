@@ -153,7 +153,7 @@ extension EndToEnd {
                 #expect(quiet.status == 7 && quiet.output.isEmpty && quiet.errors.isEmpty, "\(quiet)")
                 let waited = try await run("free", "x", "-w", "2.5")
                 #expect(waited.status == 75)
-                #expect(waited.errors == "redlock: the lock on x is held by nightly@web-3:4711; --wait 2.5s is over\n")
+                #expect(waited.errors == "redlock: the lock on x is held by nightly@web-3:4711; --wait 2.5s has timed out\n")
                 #expect(
                     try await run("endless", "-n").errors.hasSuffix("never expires, so another program wrote it, and may still use it\n"))
                 #expect(try await run("hash", "-n").errors.contains("a key of another type"))

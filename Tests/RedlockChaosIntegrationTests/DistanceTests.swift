@@ -34,7 +34,7 @@ struct DistanceTests {
             let run = try await redlock(["run", "x", "--", "true"])
             #expect(run.status == 0, "\(run)")
             let expected = [
-                (["status"], "3 of 3 nodes answer"), (["inspect", "x"], "free"), (["list"], "0 locks"), (["doctor"], "all 3 answer"),
+                (["status"], "3 of 3 nodes respond"), (["inspect", "x"], "free"), (["list"], "0 locks"), (["doctor"], "all 3 respond"),
                 (["watch", "--count", "2", "--interval", "100ms"], "3 of 3 nodes vote"),
             ]
             for (command, words) in expected {

@@ -58,7 +58,7 @@ import Testing
         arguments: [
             (["redis://a"], ["redis://alias/1"], .database, "it uses database /1, not /0"),
             (["redis://a/1", "redis://b/1"], ["redis://a/1", "redis://b"], .conflict, "it uses database /0 and /1, not /1"),
-            (["redis://a?failover=20s"], ["redis://alias"], .conflict, "it has a plain URL, not ?failover=20s"),
+            (["redis://a?failover=20s"], ["redis://alias"], .conflict, "it has a standalone URL, not ?failover=20s"),
             (["redis://a?failover=20s"], ["redis://a?failover=500ms"], .conflict, "it has ?failover=500ms, not ?failover=20s"),
             (["redis://a"], ["redis+sentinel://s,t,u/m"], .conflict, "it has a Sentinel or Cluster URL"),
             (["redis://a", "redis://b"], ["redis://a", "redis://c"], .hosts, "by other names"),
