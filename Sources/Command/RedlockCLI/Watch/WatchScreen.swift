@@ -170,7 +170,7 @@ extension WatchModel {
         let now = summary
         guard nodes.contains(where: { $0.state != nil }) else { return "asking the nodes" }
         if !now.hasQuorum, now.voting + sample.denying >= now.quorum { return "cannot see the locks: this user is missing a permission" }
-        var parts = now.hasQuorum ? [] : ["NO LOCK CAN BE TAKEN"]
+        var parts = now.hasQuorum ? [] : ["NO LOCK CAN BE ACQUIRED"]
         let voters = NodeShare(now.voting, of: now.nodes).subject(of: "vote", "votes")
         parts.append(now.nodes == 1 ? voters : "\(voters), quorum \(now.quorum)")
         guard sample.coverage != .blind else {
