@@ -90,7 +90,9 @@ extension EndToEnd {
                 #expect(run.status == 0 && run.errors.contains("left to expire"), "\(run)")
                 let (status, doctor) = (try await program("status"), try await program("doctor"))
                 #expect(status.status == 0 && status.text.contains("may not release") && status.text.contains("'del'"), "\(status)")
-                #expect(doctor.status == 0 && doctor.text.contains("is missing +del") && doctor.text.contains("cannot be released"), "\(doctor)")
+                #expect(
+                    doctor.status == 0 && doctor.text.contains("is missing +del") && doctor.text.contains("cannot be released"), "\(doctor)"
+                )
             }
         }
 

@@ -21,7 +21,8 @@ struct CooldownOutputTests {
     @Test("a cooldown without a quorum is not described as a client")
     func minority() {
         func sentence(_ values: String?...) -> String { LockVerdict(Self.snapshots(values)).sentence(nodes: 3) }
-        #expect(sentence(cooldown, nil, nil) == "split: a cooldown remains on 1 of 3 nodes; nobody holds the lock, and clients can acquire it")
+        #expect(
+            sentence(cooldown, nil, nil) == "split: a cooldown remains on 1 of 3 nodes; nobody holds the lock, and clients can acquire it")
         #expect(sentence(cooldown, "redlock.cooldown 5 6", nil).hasSuffix("nobody can acquire it until these keys expire"))
         #expect(sentence(cooldown, token, token).hasPrefix("held by 3fa94c01…"))
     }

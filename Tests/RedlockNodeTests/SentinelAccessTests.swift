@@ -64,7 +64,8 @@ import Testing
             ("rediss://h", "MOVED 1 h:1", "write rediss+cluster://"), ("rediss://h", "CROSSSLOT", "write rediss+cluster://"),
             ("redis+cluster://a,b,c", "MOVED 1 h:1", "looks for the new owner"),
             ("redis+sentinel://a,b,c/m", "READONLY", "looks for the new primary"),
-            ("redis://h?failover=1s", "READONLY", "the endpoint for readers"), ("redis+sentinel://a,b,c/m", "NOREPLICAS", "start a replica"),
+            ("redis://h?failover=1s", "READONLY", "the endpoint for readers"),
+            ("redis+sentinel://a,b,c/m", "NOREPLICAS", "start a replica"),
         ] as [(String, String, String)])
     func `the advice on an error reply fits the URL`(url: String, reply: String, advice: String) throws {
         #expect(NodeFault(errorReply: reply, of: try NodeEndpoint(url).spelling).detail.contains(advice))

@@ -43,7 +43,8 @@ import Testing
         configuration.failover = failover
         let error = #expect(throws: RedlockError.self) { try ValidatedConfiguration(configuration) }
         #expect(
-            error?.message == "node 1 fails over, but throwaway=true is only for a standalone server; remove it, \(SharedSettings.inAllClients)")
+            error?.message
+                == "node 1 fails over, but throwaway=true is only for a standalone server; remove it, \(SharedSettings.inAllClients)")
     }
 
     @Test func `a value that is neither true nor false is refused`() {
