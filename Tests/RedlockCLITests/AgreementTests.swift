@@ -76,7 +76,7 @@ extension EndToEnd {
                 let (status, doctor) = (try await program("status"), try await program("doctor"))
                 #expect(try await program("run", "x", "--ttl", "2s", "--", "sleep", "30").status == 70)
                 #expect(status.status == 69 && status.text.contains("'\(command)'"), "\(status)")
-                #expect(doctor.status == 2 && doctor.text.contains("is missing +\(command)"), "\(doctor)")
+                #expect(doctor.status == 2 && doctor.text.contains("lacks +\(command)"), "\(doctor)")
                 for result in [status, doctor] { #expect(result.text.contains("this user may not renew locks"), "\(result)") }
             }
         }
@@ -91,7 +91,7 @@ extension EndToEnd {
                 let (status, doctor) = (try await program("status"), try await program("doctor"))
                 #expect(status.status == 0 && status.text.contains("may not release") && status.text.contains("'del'"), "\(status)")
                 #expect(
-                    doctor.status == 0 && doctor.text.contains("is missing +del") && doctor.text.contains("cannot be released"), "\(doctor)"
+                    doctor.status == 0 && doctor.text.contains("lacks +del") && doctor.text.contains("cannot be released"), "\(doctor)"
                 )
             }
         }

@@ -62,7 +62,7 @@ extension EndToEnd {
                 let url = "\(server.url)&cert=\(client.certificatePath)&key=\(client.keyPath)"
                 let isNamed = try await server.cli("ACL", "WHOAMI").contains("User default")
                 let detail = try await details(of: "rights", by: program(url))
-                #expect(detail == "\(isNamed ? "user default" : "the user of the client certificate") is missing +scan")
+                #expect(detail == "\(isNamed ? "user default" : "the user of the client certificate") lacks +scan")
             }
         }
 

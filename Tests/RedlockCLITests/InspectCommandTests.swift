@@ -40,7 +40,7 @@ extension EndToEnd {
                 let program = Program(trusting: fleet.urls)
                 for key in ["pool#0", "pool#999"] { try await fleet[0].perform("SET", key, lockValue("worker"), "PX", "600000") }
                 let text = try await program("inspect", "pool").output
-                #expect(text.contains("a semaphore with 2 permits held") && !text.contains("free"), "\(text)")
+                #expect(text.contains("a semaphore with 2 permits taken") && !text.contains("free"), "\(text)")
                 #expect(try await inspect(program, "pool")["locks.0.permits_taken"] == 2)
 
                 let waiter = try program.start(["run", "pool", "--permits", "1", "--name", "web", "--wait", "100s", "--", "true"])

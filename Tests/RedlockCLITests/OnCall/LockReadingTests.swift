@@ -101,7 +101,7 @@ struct LockReadingTests {
         let permits = [0, 1].map { Self.permit($0, Waiter("first", call: UInt64($0)), Waiter("older client", call: UInt64($0))) }
         let semaphore = SemaphoreReading("pool", permits + [turnstile])
         #expect(semaphore.waiters.map(\.name) == ["first", "second", "older client"])
-        #expect(semaphore.summary == "a semaphore with 2 permits held; its limit is 2")
+        #expect(semaphore.summary == "a semaphore with 2 permits taken; its limit is 2")
     }
 
     @Test func `the keys contradict a limit only with evidence`() {

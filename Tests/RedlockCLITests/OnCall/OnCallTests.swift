@@ -161,7 +161,7 @@ extension EndToEnd {
                 let script = "{ \(typist); } | script -qfec 'redlock release x --force' /dev/null >\(screen.path)"
                 let release = try site.program.start(["-c", script], "/bin/sh")
                 defer { try? "".write(toFile: answer.path, atomically: false, encoding: .utf8) }
-                try await eventually("the question", within: .seconds(120)) { screen.lines.joined().contains("to continue") }
+                try await eventually("the question", within: .seconds(120)) { screen.lines.joined().contains("to go on") }
                 try await site.start("newcomer", "x", "--shared", showingIn: "x")
                 try "".write(toFile: answer.path, atomically: false, encoding: .utf8)
                 #expect(await release.end.status == 75, "\(screen.lines)")

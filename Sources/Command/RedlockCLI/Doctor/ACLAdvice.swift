@@ -11,7 +11,7 @@ struct ACLAdvice {
     var missing: [ACLPermission] { node.missing.filter { !$0.isUnknown } }
 
     var statement: String {
-        "\(node.user == nil ? "the user of the client certificate" : "user \(user)") is missing \(Self.text(of: missing.map(\.grant)))"
+        "\(node.user == nil ? "the user of the client certificate" : "user \(user)") lacks \(Self.text(of: missing.map(\.grant)))"
     }
 
     var remedy: String {

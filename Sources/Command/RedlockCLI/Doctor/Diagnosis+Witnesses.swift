@@ -41,7 +41,7 @@ extension Diagnosis {
         guard !hosts.isEmpty else { return nil }
         let grant = "+sentinel|get-master-addr-by-name"
         return Finding(
-            .rights, .warning, "the Sentinels' user is missing \(grant) on \(hosts.joined(separator: ", "))",
+            .rights, .warning, "the Sentinels' user lacks \(grant) on \(hosts.joined(separator: ", "))",
             "add `\(grant)` to that user on each of these Sentinels, in its sentinel.conf or ACL file",
             why: "The node still votes. After a failover, locks may not resume until all replicas have synchronized.")
     }

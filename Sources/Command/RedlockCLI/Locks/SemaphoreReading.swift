@@ -97,7 +97,7 @@ struct SemaphoreReading: Sendable {
     /// A sentence such as `a semaphore with 2 permits taken; its limit is 2`. Without a turnstile, the permits may be plain locks.
     var summary: String {
         let doubtful = permits.count - takenCount
-        let taken = "\(takenCount) \(takenCount == 1 ? "permit" : "permits") held" + (doubtful > 0 ? ", and perhaps \(doubtful) more" : "")
+        let taken = "\(takenCount) \(takenCount == 1 ? "permit" : "permits") taken" + (doubtful > 0 ? ", and perhaps \(doubtful) more" : "")
         guard let highestLimit = limits.last else {
             return "going by the names of other locks, a semaphore with \(taken); its limit is at least \(highestSlot + 1)"
         }

@@ -11,7 +11,7 @@ enum Confirmation {
     static func ask(_ lines: [String], for name: String) -> Bool {
         let shown = Escaping.name(name)
         // The prompt goes to standard error, because standard output carries the result. A failed write counts as no.
-        do { try Terminal.error.write((lines + [""]).joined(separator: "\n") + "type \(shown) to continue: ") } catch {
+        do { try Terminal.error.write((lines + [""]).joined(separator: "\n") + "type \(shown) to go on: ") } catch {
             return false
         }
         let typed = StandardInput.nextLine()
