@@ -90,7 +90,7 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
     package func hash(into hasher: inout Hasher) { hasher.combine(detail) }
 
     static let hungUp = NodeFault(.notConnected, "closed the connection", symptoms: [.hangsUp])
-    static let loggedOut = NodeFault(.notConnected, "no longer accepts a connection as authenticated (NOAUTH); authenticating again")
+    static let loggedOut = NodeFault(.notConnected, "requires a connection to authenticate again (NOAUTH); the client is doing so")
     static let tooBusy = NodeFault(.tooBusy, "is not connected yet, because this machine is too busy")
 
     package var description: String { detail }

@@ -47,7 +47,7 @@ extension Diagnosis {
             return .note(
                 .persistence, "has failed to write or rewrite its append-only file",
                 "before it restarts, export the jobs, repair what its log reports, such as a full disk, and run `BGREWRITEAOF`",
-                why: "A restart loses the jobs and other data that the file is missing.")
+                why: "A restart loses the jobs and other data that are not in the file.")
         }
     }
 
@@ -70,7 +70,7 @@ extension Diagnosis {
             return .note(
                 .persistence, "has had to wait for its disk (aof_delayed_fsync is \(count))",
                 "give it a faster disk if the count still rises",
-                why: "A server responds to nobody while it waits for its disk, so calls can fail.")
+                why: "A server doesn't respond while it waits for its disk, so calls can fail.")
         }
     }
 

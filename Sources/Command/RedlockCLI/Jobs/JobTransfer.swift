@@ -66,7 +66,7 @@ struct JobTransfer {
         guard let first = lost.first else { return }
         let others = lost.count > 1 ? " and \(lost.count - 1) more" : ""
         throw refusal(
-            "the nodes are missing its data for \(Escaping.name(first.job.name))\(others)",
+            "it has data for \(Escaping.name(first.job.name))\(others) that the nodes don't have",
             remedy: "export to a new file, or import this one first if it belongs to this prefix")
     }
 
