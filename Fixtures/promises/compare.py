@@ -39,8 +39,8 @@ COMMANDS = (
     + [f"release {name} --force --yes" for name in NAMES]
 )
 
-# The previous version's phrases, and the current ones. Listing the reworded fields in differences.txt would hide any other
-# change to them.
+# The previous version's phrases, and the current ones. Listing the reworded fields in differences.txt would hide any
+# other change to them.
 REWORDED = {
     "gives them away again": "grants them again",
     "masters": "primaries",
