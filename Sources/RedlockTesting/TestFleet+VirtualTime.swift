@@ -143,7 +143,7 @@ extension TestFleet {
     public var clock: any Clock<Duration> { thread.map { VirtualClock(thread: $0) } ?? ContinuousClock() }
 
     /// Suspends a client, as if its process had stalled. The client renews no leases and cancels no closures until you
-    /// call ``resume(_:)-(Redlock)``.
+    /// call ``resume(_:)``.
     ///
     /// The code that uses the client keeps running, so your test can act as a stale holder while another client holds
     /// the lock. The client must have been created in virtual time, or the test fails.
