@@ -28,6 +28,14 @@ import Testing
         #expect(cooldown.isOverlong(remaining: .seconds(3_600)))
     }
 
+    @Test func `dates follow the Gregorian calendar`() {
+        let dates: [Int64: String] = [
+            0: "1970-01-01 00:00:00", 951_868_799: "2000-02-29 23:59:59", 1_800_000_000: "2027-01-15 08:00:00",
+            4_107_542_400: "2100-03-01 00:00:00", 253_402_300_799: "9999-12-31 23:59:59",
+        ]
+        for (seconds, text) in dates { #expect(TimeText.utc(millisecondsSince1970: seconds * 1_000 + 999) == text + " UTC") }
+    }
+
     @Test func `a span is shown in two units`() {
         let spans: [Int64: String] = [300: "300 ms", 59_999: "59 s", 61_000: "1 min 1 s", 82_799_000: "22 h 59 min", 86_460_000: "1 d"]
         for (milliseconds, text) in spans { #expect(TimeText.span(.milliseconds(milliseconds)) == text) }

@@ -43,6 +43,9 @@ package struct Cooldown: Hashable, Sendable {
 
     /// The stored form.
     package var value: [UInt8] { Self.prefix + Array("\(grantedAtMs) \(endsAtMs)".utf8) + LockValue.suffix(holder) }
+
+    /// When the former holder got the lock, such as `2026-03-01 03:00:02 UTC`.
+    package var grantedAtText: String { TimeText.utc(millisecondsSince1970: grantedAtMs) }
 }
 
 extension Cooldown {
@@ -51,5 +54,19 @@ extension Cooldown {
     package func isOverlong(remaining: Nanoseconds) -> Bool {
         let spanMs = endsAtMs - grantedAtMs
         return remaining.wholeMilliseconds > spanMs + spanMs / 8 + 60_000
+    }
+
+    /// Describes the cooldown for a refused caller or an operator, such as
+    /// `ran at 2026-03-01 03:00:02 UTC (web-1:4242), and stays blocked for 22 h 59 min more`.
+    ///
+    /// - Parameters:
+    ///   - remaining: How long the nodes keep the key; nil if that is unknown.
+    ///   - escape: Makes the former holder's name safe to show.
+    package func summary(remaining: Nanoseconds?, escape: (String) -> String) -> String {
+        let name = holder.map { " (\(escape($0)))" } ?? ""
+        let time = remaining.map { " for \(TimeText.span($0)) more" } ?? ""
+        let summary = "ran at \(grantedAtText)\(name), and stays blocked\(time)"
+        guard let remaining, isOverlong(remaining: remaining) else { return summary }
+        return "\(summary); that is longer than it asked for, so the nodes' clocks were ahead; `redlock release --force` ends it"
     }
 }

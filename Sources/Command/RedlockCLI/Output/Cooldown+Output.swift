@@ -1,6 +1,5 @@
 import CommandOutput
 import Foundation
-import Redlock
 import RedlockCore
 
 extension Cooldown {
