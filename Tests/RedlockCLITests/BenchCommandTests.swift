@@ -36,21 +36,26 @@ extension EndToEnd {
             }
         }
 
-        @Test func `leaves only keys that expire if it is killed`() async throws {
-            try await withRedisFleet(1) { fleet in
+        @Test func `leaves only keys that expire if it is killed, also on a node that responded late`() async throws {
+            try await withRedisFleet(3) { fleet in
                 let program = Program(nodes: fleet.urls)
                 #expect(try await program("admit", "--yes").status == 0)
+                func hasLocked(_ server: RedisServer) async throws -> Bool { try await !server.cli("KEYS", "*worker-1").isEmpty }
+                fleet[2].pause()
                 let bench = try program.start(["bench", "--duration", "60s", "--workers", "1"])
-                let count = "local n = 0 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do"
-                let expiring = "\(count) if redis.call('PTTL', key) > 0 then n = n + 1 end end return n"
-                let lasting = "\(count) if redis.call('PTTL', key) == -1 then n = n + 1 end end return n"
-                try await eventually("the first lock, and the marker's expiry") {
-                    let markers = try await fleet[0].cli("EVAL", expiring, "0", "redlock-bench:*:redlock.intact")
-                    return try await keys(fleet).contains("worker-1") && markers == "1"
-                }
+                try await eventually("the first lock") { try await hasLocked(fleet[0]) }
+                fleet[2].resume()
+                try await eventually("a lock on the late node") { try await hasLocked(fleet[2]) }
                 bench.signal(SIGKILL)
                 _ = await bench.end
-                #expect(try await fleet[0].cli("EVAL", lasting, "0", "*redlock-bench*") == "0")
+                let lasting = """
+                    local count = 0
+                    for _, key in ipairs(redis.call('KEYS', '*redlock-bench*')) do
+                      if redis.call('PTTL', key) == -1 then count = count + 1 end
+                    end
+                    return count
+                    """
+                for server in fleet.servers { #expect(try await server.cli("EVAL", lasting, "0") == "0") }
             }
         }
 

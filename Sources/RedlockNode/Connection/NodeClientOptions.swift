@@ -26,7 +26,7 @@ package struct NodeClientOptions: Sendable {
     package var drift = DriftBound()
     /// Whether locks are taken with scripts. If not, the server must know `SET … IFEQ`.
     package var usesScripts = true
-    /// The prefix of all lock keys and of the `TermMarker`. In a Cluster, it chooses the hash slot.
+    /// The prefix of the `IntactMarker` and the `TermMarker`. In a Cluster, it chooses the hash slot.
     package var keyPrefix = ""
     /// Whether this is the only node of its configuration, so that its extensions may count during a quarantine (F5).
     package var isOnlyNode = false

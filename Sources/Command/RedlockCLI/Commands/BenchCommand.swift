@@ -44,8 +44,6 @@ struct BenchCommand: AsyncParsableCommand {
     @Flag(help: "Print JSON.") var json = false
     @OptionGroup(title: "Nodes") var nodes: NodeOptions
 
-    private static let markerTTL = "\(FencingParameters.shortestTimeToLive.wholeMilliseconds)"
-
     func run() async throws {
         let span = duration ?? .seconds(4)
         try require(
@@ -56,54 +54,48 @@ struct BenchCommand: AsyncParsableCommand {
         // A prefix of its own keeps the benchmark out of the clients' comparison of settings. But on a node that fails
         // over, a new prefix would have a new term marker, and so begin with a pause.
         let namePrefix = deployment.failsOver ? namespace : ""
-        if !deployment.failsOver { configuration.keyPrefix += namespace }
+        if !deployment.failsOver {
+            configuration.markerPrefix = configuration.keyPrefix
+            configuration.keyPrefix += namespace
+        }
         let resources = (1...workers).map { "\(namePrefix)worker-\($0)" }
         configuration.connection.clientName = "redlock-bench"
         configuration.fencing = configuration.fencing && !noFencing
-        // On a node that fails over, the floor and the marker are those of the user's locks.
-        let marker = LockKey("\(configuration.keyPrefix)\(LockKey.intactMarkerName)")
-        let keysOfPrefix = deployment.failsOver ? [] : [.floor(of: configuration.keyPrefix), marker]
+        // On a node that fails over, the floor is that of the user's locks.
+        let floor: [LockKey] = deployment.failsOver ? [] : [.floor(of: configuration.keyPrefix)]
 
         // Yields a signal's number if the benchmark is interrupted, and nil when it completes.
         let (endings, continuation) = AsyncStream.makeStream(of: Int32?.self)
         try SignalRelay.start([SIGINT, SIGTERM, SIGHUP]) { continuation.yield($0) }
-        if !deployment.failsOver { await copyIntactMarker(to: marker, deployment) }
         let redlock = try Redlock.withoutLogging(configuration)
         let ttl = min(.seconds(10), configuration.maxTTL)
         let warmUpTimeout = deployment.queryTimeout.duration + configuration.attemptTimeout
         let measuring = Task {
             defer { continuation.yield(nil) }
-            return await Self.measure(redlock, on: resources, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout) {
-                if !deployment.failsOver { await Self.expire(marker, deployment) }
-            }
+            return await Self.measure(redlock, on: resources, for: span, ttl: ttl, warmUpTimeout: warmUpTimeout)
         }
         let interruption = await endings.first { _ in true } ?? nil
         measuring.cancel()
         let measured = await measuring.value
         await redlock.shutdown()
-        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) } + keysOfPrefix, deployment)
+        let absent = await deleteKeys(resources.map { LockKey(configuration.keyPrefix + $0) } + floor, deployment)
         if let interruption { endBySignal(interruption) }
         try report(measured, absent: absent)
     }
 
     /// Runs a trial with one worker and then one with a worker for each resource. If the warm-up fails, only its
     /// failure is returned.
-    ///
-    /// - Parameter afterWarmUp: runs concurrently with the trials.
     private static func measure(
-        _ redlock: Redlock, on resources: [String], for span: Duration, ttl: Duration, warmUpTimeout: Duration,
-        afterWarmUp: @Sendable () async -> Void
+        _ redlock: Redlock, on resources: [String], for span: Duration, ttl: Duration, warmUpTimeout: Duration
     ) async -> [BenchSamples] {
         // The first lock waits for the connections, so it is not measured.
         var warmUp = BenchSamples()
         guard await warmUp.cycle(redlock, resources[0], ttl: ttl, waiting: warmUpTimeout) else { return [warmUp] }
-        async let housekeeping: Void = afterWarmUp()
         let counts = resources.count == 1 ? [1] : [1, resources.count]
         var measured: [BenchSamples] = []
         for count in counts where !Task.isCancelled {
             measured.append(await .take(from: redlock, on: resources.prefix(count), for: span / counts.count, ttl: ttl))
         }
-        await housekeeping
         return measured
     }
 
@@ -121,23 +113,6 @@ struct BenchCommand: AsyncParsableCommand {
         }
         if failure != nil { throw ExitCode(ExitStatus.unavailable) }
         if json { absent.forEach(StandardError.log) }
-    }
-
-    /// Gives the benchmark's prefix what the user's clients know about lost keys. Otherwise, each benchmark would begin with a pause on
-    /// a server that was flushed or has evicted keys long ago.
-    private func copyIntactMarker(to copy: LockKey, _ deployment: Deployment) async {
-        _ = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
-            let read = ["GET", "\(deployment.prefix)\(LockKey.intactMarkerName)"].asBytes
-            guard case .bulk(let marker) = try await node.replies(to: [read])[0] else { return }
-            _ = try await node.replies(to: [["SET", copy.name].asBytes + [marker] + ["PX", Self.markerTTL].asBytes])
-        }
-    }
-
-    /// Clients store the marker without an expiry, so each killed benchmark would otherwise leave a key forever.
-    private static func expire(_ marker: LockKey, _ deployment: Deployment) async {
-        _ = await NodeConnections(deployment).query { node, _ throws(NodeFault) in
-            _ = try await node.send(["PEXPIRE", marker.name, markerTTL])
-        }
     }
 
     /// Deletes the benchmark's fencing counters, and any of its locks whose release did not reach a node.

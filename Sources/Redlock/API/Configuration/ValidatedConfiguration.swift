@@ -107,7 +107,7 @@ struct ValidatedConfiguration: Sendable {
         client.quarantine = settings.quarantine
         client.drift = settings.drift
         client.usesScripts = settings.usesScripts
-        client.keyPrefix = settings.keyPrefix
+        client.keyPrefix = settings.markerPrefix ?? settings.keyPrefix
         client.isOnlyNode = nodeCount == 1
         return client
     }
