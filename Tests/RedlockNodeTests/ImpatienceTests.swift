@@ -244,6 +244,25 @@ struct ImpatienceTests {
         node.loop.run()
     }
 
+    @Test func `two timers that are late for the same standstill do not excuse the silence after it`() throws {
+        let node = SlowNode()
+        let client = try node.client()
+        node.answer(on: 0)
+        client.setStake(.lease, at: node.now)
+        client.send(["PING"])
+        let commandTimeout = node.now + .seconds(1)
+        node.advance(.milliseconds(125))
+        client.check(at: node.now)
+        try #require(node.connections.count == 2)
+
+        node.now = node.now + .seconds(20)
+        client.check(at: node.now)
+        client.check(at: node.now, due: commandTimeout)
+        #expect(try #require(client.silentSince) <= node.now)
+        client.close()
+        node.loop.run()
+    }
+
     @Test(
         "without a lease, slow replies cause at most two connections in ten seconds",
         arguments: [Stake.call, .placeInQueue], [200, 1_000, 2_000, 4_500] as [Int64])

@@ -107,7 +107,9 @@ package final class NodeConnection {
     }
 
     /// Takes `span` off the time for which the server has been silent, because this process did not run.
-    func excuseSilence(of span: Nanoseconds) { pipeline.silence.since = pipeline.silence.since + span }
+    ///
+    /// Several timers may report the same standstill. Their sum must not excuse the future, or an outage would go unnoticed.
+    func excuseSilence(of span: Nanoseconds, at now: Instant) { pipeline.silence.since = min(pipeline.silence.since + span, now) }
 
     // MARK: The destination
 

@@ -313,7 +313,7 @@ package final class NodeLink: @unchecked Sendable {
         let isLate = access.lateness.recordTimer(dueAt: due, at: now)
         switch stallMonitor.check(in: connection.pipeline.silence, isLate: isLate, at: now) {
         case .postpone:
-            connection.excuseSilence(of: now - due)
+            connection.excuseSilence(of: now - due, at: now)
         case .replace:
             openReplacement()
         case .close(let timeout):
