@@ -56,10 +56,11 @@ extension EndToEnd {
                     return count
                     """
                 for server in fleet.servers { #expect(try await server.cli("EVAL", lasting, "0") == "0") }
+                #expect(try await !keys(fleet).contains("redlock.intact"))
             }
         }
 
-        @Test func `runs on a server whose pause after a flush is over, and leaves no marker`() async throws {
+        @Test func `runs on a server whose pause after a flush is over, and leaves no keys of its own`() async throws {
             try await withRedisFleet(1) { fleet in
                 let program = Program(nodes: fleet.urls, variables: ["REDLOCK_MAX_TTL": "4s"])
                 try await fleet[0].perform("FLUSHALL")

@@ -258,7 +258,7 @@ struct ImpatienceTests {
         node.now = node.now + .seconds(20)
         client.check(at: node.now)
         client.check(at: node.now, due: commandTimeout)
-        #expect(try #require(client.silentSince) <= node.now)
+        #expect(client.silentSince == node.now)
         client.close()
         node.loop.run()
     }
