@@ -151,7 +151,7 @@ public struct RedlockConfiguration: Sendable {
     /// The backoff between attempts while too few nodes answer, or while the client cannot use a lock's wait queue.
     package var backoff = Retry()
 
-    /// The key prefix whose intact marker (C23) this client uses on standalone servers, if that is not ``keyPrefix``.
+    /// The key prefix whose `IntactMarker` this client uses on standalone servers, if that is not ``keyPrefix``.
     ///
     /// `redlock bench` has a new key prefix for each run. A marker under that prefix would never expire, and would begin with a
     /// pause on a server that was flushed long ago.
