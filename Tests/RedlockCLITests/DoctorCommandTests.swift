@@ -141,7 +141,12 @@ extension EndToEnd {
                 #expect(try await unreachable(fleet.urls).isEmpty)
 
                 for server in fleet.servers { server.pause() }
-                let silent = try await unreachable(fleet.urls + [LoopbackServer.refusing], timeout: "1s")
+                var silent: [Finding] = []
+                // A process that runs late can't blame the servers, so doctor asks to be run again.
+                try await eventually("a run of doctor that is on time", within: .seconds(60)) {
+                    silent = try await unreachable(fleet.urls + [LoopbackServer.refusing], timeout: "1s")
+                    return !silent.contains { $0.detail.contains("this machine is too busy") }
+                }
                 let frozen = silent.filter { $0.remedy?.contains("check its process: it may be stalled") == true }
                 #expect(frozen.flatMap(\.nodes).count == 2 && silent.flatMap(\.nodes).count == 3, "\(silent)")
                 for server in fleet.servers { server.resume() }
