@@ -38,7 +38,7 @@ extension EndToEnd {
             }
         }
 
-        @Test(arguments: ["-", "exit 1", "exit 0"])
+        @Test(arguments: ["-", "exit 1", "exit 0", "kill 0"])
         func `the script gets Ctrl-C, whatever the command does about it`(trap: String) async throws {
             #expect(try await !scriptGoesOn(after: "trap '\(trap)' INT; ready; while :; do sleep 0.1; done", keys: "\u{3}"))
         }

@@ -213,6 +213,19 @@ struct RunMachineTests {
         #expect(effects == scenario.effects)
     }
 
+    private static let closing: [(events: [RunMachine.Event], effects: [RunMachine.Effect])] = [
+        ([exited], [.finish(.status(3))]), ([.signalled(SIGTERM), exited], clear), ([.interruptHeard, .interrupted, exited], clear),
+        ([.childEnded(.signal(SIGKILL), lockIsValid: true)], claimAndAsk), ([.lost(grace: second), exited], [.watchWork]),
+        ([.childEnded(.status(0), lockIsValid: false)], killLeftovers + [.announceLateEnd]),
+    ]
+
+    @Test(arguments: closing)
+    func `--close leaves the work only after the command's own exit`(events: [RunMachine.Event], effects: [RunMachine.Effect]) {
+        var machine = RunMachine(descendantGrace: .seconds(2), leavesBackgroundWork: true)
+        let last = ([.locked(isUsable: true)] + events).map { machine.handle($0) }.last
+        #expect(last == effects)
+    }
+
     private static let nohupJobs: [(events: [RunMachine.Event], areSpared: Bool)] = [
         ([], false), ([exited], true), ([exited, .signalled(SIGTERM)], true), ([exited, .lost(grace: second)], true),
         ([script, shell, .interruptHeard], true), ([script, shell, .interrupted, exited], true), ([script, .interrupted, exited], false),

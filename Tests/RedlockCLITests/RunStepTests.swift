@@ -104,14 +104,6 @@ extension EndToEnd {
             }
         }
 
-        @Test(.enabled(if: Machine.canTrace, "needs strace"), arguments: ["true", "sleep 60 & kill $$"])
-        func `only a run whose command has left a process reads the process table`(script: String) async throws {
-            try await withStep(script) { _, program in
-                let trace = try await program.shell(#"strace -e trace=open,openat '\#(Program.path)' run x -- sh -c "$STEP""#)
-                #expect(trace.errors.contains(#""/proc","#) == (script != "true"))
-            }
-        }
-
         @Test(arguments: [SIGTTIN, SIGTTOU])
         func `the terminal's signals do not stop redlock, even without a terminal`(number: Int32) async throws {
             try await withStep(Self.idle) { _, program in

@@ -5,9 +5,7 @@
 #include "internal.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/select.h>
@@ -18,8 +16,6 @@
 #include <sys/prctl.h>
 #endif
 
-/// Milliseconds between two looks at the orphans, and at the clock, which jumps when the machine resumes.
-enum { TICK = 100 };
 /// Milliseconds between two looks at work that is ending.
 enum { ENDING_TICK = 20 };
 /// For how many milliseconds SIGKILL is repeated. What is left then is another user's, or hangs in the kernel.
@@ -118,45 +114,19 @@ static void reap(struct child_run *run) {
         if (is_end) run->sightings[child] = 0;
         if (child == run->command && !run->has_ended) {
             if (WIFEXITED(status)) let_go_of_jobs(run);
+            if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPIPE) child_settle_orphans_after_broken_pipe(run);
             child_report_status(run, status);
             has_news = true;
         }
         has_news |= is_end && run->has_ended;
     }
     if (child < 0 && errno == ECHILD && adopts_orphans) {
+        // The listener may still be in the command's group, and `redlock` has yet to ask it about Ctrl-C.
+        child_disarm_tripwire();
         run->is_over = true;
         _exit(0);
     }
     if (has_news) signal_redlock(SIGCHLD);
-}
-
-static void sight(struct child_run *run, pid_t child) {
-    if (child < PID_LIMIT && run->sightings[child] < SETTLED) run->sightings[child]++;
-}
-
-/// Counts a sighting of each child, and returns the milliseconds until the next count. No signal tells of an adoption.
-static int sight_orphans(struct child_run *run) {
-    char text[4096];
-    snprintf(text, sizeof text, "/proc/self/task/%d/children", run->guard);
-    int file = open(text, O_RDONLY);
-    if (file < 0) {
-        // Some kernels lack that file, and the whole table costs much more.
-        struct child_table table = child_read_table();
-        for (int index = 0; index < table.count; index++) {
-            if (table.rows[index].parent == run->guard) sight(run, table.rows[index].pid);
-        }
-        free(table.rows);
-        return 10 * TICK;
-    }
-    pid_t child = 0;
-    for (ssize_t count; (count = read(file, text, sizeof text)) > 0;) {
-        for (char *byte = text; byte < text + count; byte++) {
-            if (*byte == ' ') sight(run, child);
-            child = *byte == ' ' ? 0 : child * 10 + *byte - '0';
-        }
-    }
-    close(file);
-    return TICK;
 }
 
 /// Sleeps until a signal arrives, for at most this time. Returns true at once if `redlock` is gone, unless `watches_redlock` is false.
@@ -228,7 +198,7 @@ static _Noreturn void watch(struct child_run *run) {
             must_end_work = has_kill_order = false;
         }
         if (is_redlock_gone) _exit(0);
-        if (adopts_orphans && !run->has_ended && child_now() >= next_sighting) next_sighting = sight_orphans(run) + child_now();
+        if (adopts_orphans && !run->has_ended && child_now() >= next_sighting) next_sighting = child_sight_orphans(run) + child_now();
         is_redlock_gone = sleep_for(least(TICK, time_left), true);
     }
 }
@@ -262,7 +232,7 @@ static _Noreturn void become_guard(
         for (char byte; read(gate[0], &byte, 1) < 0 && errno == EINTR;) {}
         if (getppid() != run->guard) fail(result, EAGAIN);
         // `redlock` may have stalled since the grant.
-        if (run->needs_lock && child_now() >= run->deadline) kill(getpid(), SIGKILL);
+        if (run->needs_lock && child_now() >= run->deadline) fail(result, ENOLCK);
         fail(result, child_execute(path, arguments, environment, run->redlock));
     }
     setpgid(command, command);

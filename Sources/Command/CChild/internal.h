@@ -3,6 +3,7 @@
 
 #include "child.h"
 
+#include <stddef.h>
 #include <stdint.h>
 
 // Other threads may have held locks at the time of a fork, so a forked process must not use stdio streams or the environment. It may
@@ -18,8 +19,11 @@
 /// No system has higher process IDs.
 #define PID_LIMIT (1 << 22)
 
-/// How often the guard must have seen an orphan before that counts as having detached on purpose. With a look every 100 ms,
-/// a daemon that has detached in the 200 ms before an unexpected signal ends with the run.
+/// Milliseconds between two looks of the guard at the orphans, and at the clock, which jumps when the machine resumes.
+enum { TICK = 100 };
+
+/// How often the guard must have seen an orphan before that counts as having detached on purpose. A daemon that has detached
+/// in the 200 ms before an unexpected signal ends with the run.
 enum { SETTLED = 2 };
 
 struct child_run {
@@ -92,6 +96,14 @@ void child_arm_tripwire(pid_t group);
 
 void child_disarm_tripwire(void);
 
+// MARK: orphans.c
+
+/// Counts a sighting of each child of the guard, and returns the milliseconds until the next count.
+int child_sight_orphans(struct child_run *run);
+
+/// Trusts the orphans that the command's death by SIGPIPE has not made. The guard calls this before it reports that death.
+void child_settle_orphans_after_broken_pipe(struct child_run *run);
+
 // MARK: work.c
 
 /// Counts a child that the guard is about to reap, unless it was a daemon.
@@ -99,7 +111,20 @@ void child_count_end(struct child_run *run, pid_t child);
 
 // MARK: process_table.c
 
-struct child_table child_read_table(void);
+/// Reads at least this process, its descendants, and `other` unless that is 0. Some systems can only list all processes.
+struct child_table child_read_table(pid_t other);
+
+/// Whether /proc shows our own pid namespace. In that of another, the same numbers mean other processes. Only on Linux.
+bool child_has_own_proc(void);
+
+/// Whether a process exists, or for a negative number, a process group.
+bool child_exists(pid_t target);
+
+/// Returns an array with room for one more element, or null, in which case the old one stays valid.
+void *child_make_room(void *array, int count, size_t size);
+
+/// Returns false if there is no memory.
+bool child_append_row(struct child_table *table, struct child_process row);
 
 /// The index of a process in a table, or -1.
 int child_index(struct child_table table, pid_t process);
@@ -110,7 +135,38 @@ pid_t child_last_pid(void);
 /// Whether a shell has started a process, or one of its ancestors, through nohup. bash and zsh note that in the variable `_`.
 bool child_has_nohup_variable(pid_t process);
 
+/// Fills a buffer with the start of a process's arguments, each with a terminating zero, and returns their length.
+size_t child_read_arguments(pid_t process, char *buffer, size_t size);
+
+/// Whether the standard input of a process is a pipe.
+bool child_reads_pipe(pid_t process);
+
+// MARK: descendants.c
+
+/// The caller frees `numbers`.
+struct child_list {
+    int *numbers;
+    int count;
+};
+
+/// Whether the kernel lists the children of each thread. Linux does if it was built with CONFIG_PROC_CHILDREN.
+bool child_lists_children(void);
+
+/// Appends the children of a thread. Returns false if the thread exists, but its list cannot be read.
+bool child_read_children(pid_t process, pid_t thread, struct child_list *children);
+
+/// Like `child_read_table`, but without any other process, and in no order. `rows` is null if the system does not allow that.
+struct child_table child_read_descendants(pid_t other);
+
 // MARK: work_rule.c
+
+bool child_contains(const pid_t *processes, int count, pid_t process);
+
+/// Whether a program with this name may be an idle helper, so that its arguments are worth reading.
+bool child_may_be_idle_helper(const char *name);
+
+/// - Parameter arguments: as from `child_read_arguments`.
+bool child_is_idle_helper(const char *name, const char *arguments, size_t length, bool reads_pipe);
 
 /// What is known and concluded about one row of a table.
 struct verdict {
@@ -119,7 +175,7 @@ struct verdict {
     /// Whether the process may have lost its parent to the event that ends the run.
     bool is_fresh_orphan;
     /// Set only while such programs are spared.
-    bool is_under_nohup;
+    bool is_under_nohup, is_idle_helper;
     bool is_descendant, is_spared, is_work;
 };
 

@@ -1,6 +1,7 @@
 // Reads the system's process table.
 #include "internal.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include <unistd.h>
 #ifdef __linux__
 #include <dirent.h>
+#include <sys/stat.h>
 #else
 #include <libproc.h>
 #include <sys/proc.h>
@@ -20,6 +22,22 @@ static int compare_pids(const void *one, const void *other) { return *(const pid
 int child_index(struct child_table table, pid_t process) {
     struct child_process *row = bsearch(&process, table.rows, (size_t)table.count, sizeof *row, compare_pids);
     return row ? (int)(row - table.rows) : -1;
+}
+
+bool child_exists(pid_t target) { return kill(target, 0) == 0 || errno == EPERM; }
+
+void *child_make_room(void *array, int count, size_t size) {
+    // The capacity doubles, so the array is full whenever its count is a power of two.
+    bool is_full = (count & (count - 1)) == 0;
+    return is_full ? realloc(array, (count == 0 ? 1 : 2 * (size_t)count) * size) : array;
+}
+
+bool child_append_row(struct child_table *table, struct child_process row) {
+    struct child_process *larger = child_make_room(table->rows, table->count, sizeof row);
+    if (!larger) return false;
+    table->rows = larger;
+    table->rows[table->count++] = row;
+    return true;
 }
 
 #ifdef __linux__
@@ -47,13 +65,13 @@ bool child_read_process(pid_t process, struct child_process *row) {
                          " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %d";
     struct child_process new = {.pid = process};
     char state;
-    int threads;
     int count = sscanf(
-        name_end, format, &state, &new.parent, &new.group, &new.session, &threads, &new.start, &new.ignored, &new.caught, &new.stop_signal);
+        name_end, format, &state, &new.parent, &new.group, &new.session, &new.threads, &new.start, &new.ignored, &new.caught,
+        &new.stop_signal);
     // An emulated kernel may lack the last field. A process that is being reaped has no session.
     if (count < 8 || new.session < 0) return false;
     // The state is that of the main thread, which is a zombie after pthread_exit while the others go on.
-    new.is_alive = (state != 'Z' && state != 'X') || threads > 1;
+    new.is_alive = (state != 'Z' && state != 'X') || new.threads > 1;
     new.is_stopped = state == 'T';
     new.is_halted_by_tracer = state == 't';
     snprintf(new.name, sizeof new.name, "%.*s", (int)(name_end - name - 1), name + 1);
@@ -62,24 +80,22 @@ bool child_read_process(pid_t process, struct child_process *row) {
     return true;
 }
 
-static struct child_table read_rows(void) {
-    struct child_table table = {0};
-    // In the /proc of another pid namespace, the same numbers mean other processes.
+bool child_has_own_proc(void) {
     char self[16] = "";
-    if (readlink("/proc/self", self, sizeof self - 1) <= 0 || atoi(self) != getpid()) return table;
-    DIR *folder = opendir("/proc");
+    return readlink("/proc/self", self, sizeof self - 1) > 0 && atoi(self) == getpid();
+}
+
+static struct child_table read_all_rows(void) {
+    struct child_table table = {0};
+    DIR *folder = child_has_own_proc() ? opendir("/proc") : NULL;
     if (!folder) return table;
-    int capacity = 0;
     for (struct dirent *entry; (entry = readdir(folder));) {
-        if (table.count == capacity) {
-            capacity = capacity * 2 + 256;
-            struct child_process *larger = realloc(table.rows, (size_t)capacity * sizeof *larger);
-            if (!larger) free(table.rows);
-            table.rows = larger;
-            if (!larger) break;
-        }
         pid_t process = atoi(entry->d_name);
-        if (process > 0 && child_read_process(process, &table.rows[table.count])) table.count++;
+        struct child_process row;
+        if (process <= 0 || !child_read_process(process, &row) || child_append_row(&table, row)) continue;
+        free(table.rows);
+        table.rows = NULL;
+        break;
     }
     closedir(folder);
     return table;
@@ -113,6 +129,23 @@ bool child_has_nohup_variable(pid_t process) {
     }
     close(file);
     return is_found;
+}
+
+size_t child_read_arguments(pid_t process, char *buffer, size_t size) {
+    int file = open_proc_file(process, "cmdline");
+    if (file < 0) return 0;
+    ssize_t length = read(file, buffer, size - 1);
+    close(file);
+    if (length <= 0) return 0;
+    buffer[length] = 0;
+    return (size_t)length;
+}
+
+bool child_reads_pipe(pid_t process) {
+    char path[32];
+    snprintf(path, sizeof path, "/proc/%d/fd/0", process);
+    struct stat input;
+    return stat(path, &input) == 0 && S_ISFIFO(input.st_mode);
 }
 
 /// Fills a zeroed buffer with the path of a process's executable, and returns false if that is unknown.
@@ -153,7 +186,7 @@ bool child_read_process(pid_t process, struct child_process *row) {
     return true;
 }
 
-static struct child_table read_rows(void) {
+static struct child_table read_all_rows(void) {
     struct child_table table = {0};
     int query[] = {CTL_KERN, KERN_PROC, KERN_PROC_ALL};
     size_t size = 0;
@@ -177,12 +210,38 @@ bool child_has_nohup_variable(pid_t process) {
     return false;
 }
 
+size_t child_read_arguments(pid_t process, char *buffer, size_t size) {
+    int query[] = {CTL_KERN, KERN_PROCARGS2, process}, count = 0;
+    // With a buffer that is too small, the call returns the end of the text instead of its start.
+    size_t limit = (size_t)sysconf(_SC_ARG_MAX), length = 0;
+    char *text = calloc(limit + 1, 1);
+    if (text && sysctl(query, 3, text, &limit, NULL, 0) == 0 && limit > sizeof count) {
+        // The text has the number of arguments, the program's path, zeros, the arguments, and the environment.
+        memcpy(&count, text, sizeof count);
+        const char *first = text + sizeof count + strlen(text + sizeof count);
+        while (first < text + limit && *first == 0) first++;
+        while (count-- > 0 && first + length < text + limit) length += strlen(first + length) + 1;
+        if (length >= size) length = size - 1;
+        memcpy(buffer, first, length);
+        buffer[length] = 0;
+    }
+    free(text);
+    return length;
+}
+
+bool child_reads_pipe(pid_t process) {
+    struct proc_fdinfo first;
+    bool has_first = proc_pidinfo(process, PROC_PIDLISTFDS, 0, &first, sizeof first) == sizeof first;
+    return has_first && first.proc_fd == 0 && first.proc_fdtype == PROX_FDTYPE_PIPE;
+}
+
 static bool read_program(pid_t process, char *path, unsigned size) { return proc_pidpath(process, path, size) > 0; }
 
 #endif
 
-struct child_table child_read_table(void) {
-    struct child_table table = read_rows();
+struct child_table child_read_table(pid_t other) {
+    struct child_table table = child_read_descendants(other);
+    if (!table.rows) table = read_all_rows();
     if (!table.rows) return (struct child_table){0};
     qsort(table.rows, (size_t)table.count, sizeof *table.rows, compare_pids);
     // If a parent has vanished during the reading, its child has a new one by now.

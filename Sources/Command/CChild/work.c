@@ -20,14 +20,11 @@ struct reading {
 
 static const struct reading LOOK = {0}, CLAIM_BEFORE = {true, false, PID_LIMIT}, CLAIM_AFTER = {true, true, PID_LIMIT};
 
-/// Whether a process exists, or for a negative number, a process group.
-static bool exists(pid_t target) { return kill(target, 0) == 0 || errno == EPERM; }
-
 /// The command's process group, or 0 if that is gone.
 static pid_t present_group(struct child_run *run) {
     pid_t group = run->group;
     // No new process gets the number of a group that still exists.
-    if (group != 0 && run->has_ended && (exists(group) || !exists(-group))) run->group = 0;
+    if (group != 0 && run->has_ended && (child_exists(group) || !child_exists(-group))) run->group = 0;
     return run->group;
 }
 
@@ -35,6 +32,13 @@ static bool spares_nohup(struct child_run *run) { return run->spares_nohup || ru
 
 static bool ignores_hang_up(struct child_run *run, const struct child_process *row) {
     return (row->ignored >> (SIGHUP - 1) & 1) && !run->inherits_ignored_hang_up;
+}
+
+static bool is_idle_helper(const struct child_process *row) {
+    if (!child_may_be_idle_helper(row->name)) return false;
+    char arguments[4096];
+    size_t length = child_read_arguments(row->pid, arguments, sizeof arguments);
+    return child_is_idle_helper(row->name, arguments, length, child_reads_pipe(row->pid));
 }
 
 static bool has_claim(struct child_run *run, pid_t process) { return process > 0 && run->claims[process].generation == run->generation; }
@@ -81,6 +85,7 @@ static void judge(struct child_run *run, struct reading reading, struct child_ta
         verdict->is_fresh_orphan = is_distrusted && run->sightings[row->pid] < SETTLED;
         if (!spares_nohup(run)) continue;
         verdict->is_under_nohup = ignores_hang_up(run, row) || child_has_nohup_variable(row->pid);
+        verdict->is_idle_helper = is_idle_helper(row);
     }
     child_mark_work(run, table, verdicts, sessions);
 }
@@ -105,7 +110,8 @@ static struct child_work survey(struct child_run *run, struct reading reading) {
     struct child_work work = {0};
     if (run->is_over) return work;
     unsigned reaped_count = run->reaped_count;
-    struct child_table table = child_read_table();
+    // The listener is no descendant of the guard, but may be all that is left of the command's group.
+    struct child_table table = child_read_table(run->listener);
     work.is_incomplete = run->reaped_count != reaped_count;
     pid_t group = present_group(run);
     struct verdict *verdicts = calloc((size_t)table.count + 1, sizeof *verdicts);
@@ -129,7 +135,7 @@ static struct child_work survey(struct child_run *run, struct reading reading) {
         free(table.rows);
     }
     // /proc may be missing, or hide the processes of other users.
-    if (group != 0 && !is_group_visible) work.has_group = exists(-group);
+    if (group != 0 && !is_group_visible) work.has_group = child_exists(-group);
     free(verdicts);
     free(sessions);
     return work;
@@ -214,7 +220,7 @@ static void kill_all(struct child_run *run, struct child_table work) {
         // A step may have forked and exited since the reading, but no fork escapes a signal for its group.
         bool has_step_group = row->group > 1 && row->group != run->group && row->group != own_group && row->group != run->guard;
         // A step may also have joined the group of our caller.
-        bool has_foreign_leader = child_index(work, row->group) < 0 && exists(row->group);
+        bool has_foreign_leader = child_index(work, row->group) < 0 && child_exists(row->group);
         if (has_step_group && !has_foreign_leader && !row->is_guard && !spares_nohup(run)) kill(-row->group, SIGKILL);
     }
     free(work.rows);

@@ -89,6 +89,9 @@ extension Redlock {
         /// logs a warning about this situation after one second.
         public var reentrant: Bool
 
+        /// Whether `atLeast` leaves a cooldown only once the holder has called `Lease.armCooldown()`.
+        package var armsCooldownLater = false
+
         /// Creates lease options. Each parameter sets the property of the same name.
         public init(
             extendsItself: Bool, maximumHold: Duration? = nil, safetyMargin: Duration? = nil, fencing: Bool? = nil,

@@ -56,7 +56,7 @@ final class LeaseRecord: Sendable {
         resource = request.resource
         key = request.key
         role = request.role
-        cooldown = request.cooldown ?? PlannedCooldown.plan(atLeast: request.options.atLeast)
+        cooldown = request.cooldown ?? PlannedCooldown.plan(atLeast: request.options.atLeast, isArmed: !request.options.armsCooldownLater)
         isSharedBox = Atomic(request.mode == .shared)
         isPaced = request.isPaced
         self.coordinator = coordinator

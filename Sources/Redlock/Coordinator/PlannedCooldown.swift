@@ -9,23 +9,28 @@ final class PlannedCooldown: Sendable {
     private struct State {
         /// How long after the grant the lock stays taken.
         var span: Nanoseconds
+        /// Until this is set, the lease leaves no cooldown, however it ends.
+        var isArmed: Bool
         /// Whether the cooldown must be over after `span`, so that it gets no allowance for clock drift.
         var hasDeadline = false
         /// When the lock was granted, by the client's clock and in milliseconds since 1970 by the nodes' clocks.
         var grant: (instant: Instant, nodeTimeMs: Int64)?
         var storedOn = NodeSet.empty
 
-        func remaining(at now: Instant) -> Nanoseconds { grant.map { $0.instant + span - now } ?? .zero }
+        func remaining(at now: Instant) -> Nanoseconds {
+            guard isArmed, let grant else { return .zero }
+            return grant.instant + span - now
+        }
     }
 
     private let state: Mutex<State>
 
-    private init(span: Nanoseconds) { state = Mutex(State(span: span)) }
+    private init(span: Nanoseconds, isArmed: Bool) { state = Mutex(State(span: span, isArmed: isArmed)) }
 
     /// Returns nil if `atLeast` asks for no cooldown. A failable initializer would allocate an object even then.
-    static func plan(atLeast: Duration?) -> PlannedCooldown? {
+    static func plan(atLeast: Duration?, isArmed: Bool) -> PlannedCooldown? {
         guard let atLeast, atLeast > .zero else { return nil }
-        return PlannedCooldown(span: Nanoseconds(atLeast))
+        return PlannedCooldown(span: Nanoseconds(atLeast), isArmed: isArmed)
     }
 
     /// When the lock was granted, in milliseconds since 1970 by the nodes' clocks; nil before that.
@@ -44,6 +49,8 @@ final class PlannedCooldown: Sendable {
             state.hasDeadline = true
         }
     }
+
+    func arm() { state.withLock { $0.isArmed = true } }
 
     func recordStored(on node: NodeID) { state.withLock { $0.storedOn.insert(node) } }
 

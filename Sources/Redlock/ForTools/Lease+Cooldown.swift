@@ -20,6 +20,11 @@ extension Lease {
         for record in records { record.cooldown?.end(by: deadline) }
     }
 
+    /// Makes a lease with `armsCooldownLater` leave its cooldown from now on.
+    package func armCooldown() {
+        for record in records { record.cooldown?.arm() }
+    }
+
     /// Whether the lease has ended within its `atLeast`, and too few nodes have confirmed the cooldown of one of its locks.
     package var hasUnconfirmedCooldown: Bool { records.contains { $0.hasUnconfirmedCooldown(at: runtime.now) } }
 

@@ -69,7 +69,12 @@ final class LoopbackServer: Sendable {
         }
     }
 
-    private static func forward(_ client: Int32, to port: Int, from source: String) {
+    /// A proxy to a local port that shows a client's bytes to `watch` before it passes them on.
+    static func watching(_ port: Int, _ watch: @escaping @Sendable (String) -> Void) throws -> LoopbackServer {
+        try LoopbackServer { forward($0, to: port, from: "127.0.0.1", watch: watch) }
+    }
+
+    private static func forward(_ client: Int32, to port: Int, from source: String, watch: (String) -> Void = { _ in }) {
         let server = socket()
         let isOver = DispatchSemaphore(value: 0)
         try? with(address: source) { bind(server, $0, $1) == 0 }
@@ -78,14 +83,17 @@ final class LoopbackServer: Sendable {
             pass(from: server, to: client)
             isOver.signal()
         }
-        pass(from: client, to: server)
+        pass(from: client, to: server, watch: watch)
         isOver.wait()
         for end in [client, server] { close(end) }
     }
 
-    private static func pass(from source: Int32, to target: Int32) {
+    private static func pass(from source: Int32, to target: Int32, watch: (String) -> Void = { _ in }) {
         var bytes = [UInt8](repeating: 0, count: 4096)
-        while case let count = read(source, &bytes, bytes.count), count > 0 { _ = write(target, bytes, count) }
+        while case let count = read(source, &bytes, bytes.count), count > 0 {
+            watch(String(decoding: bytes.prefix(count), as: UTF8.self))
+            _ = write(target, bytes, count)
+        }
         shutdown(target, Int32(SHUT_RDWR))
     }
 

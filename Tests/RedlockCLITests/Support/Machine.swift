@@ -7,6 +7,7 @@ enum Machine {
     /// options.
     static let hasTerminals = succeeds("script -qec true /dev/null")
     static let hasProc = FileManager.default.fileExists(atPath: "/proc/self/fd")
+    static let listsChildren = FileManager.default.fileExists(atPath: "/proc/thread-self/children")
     /// A command prefix that hides /proc, as in a plain chroot.
     static let withoutProc = "unshare -rm sh -c 'mount -t tmpfs none /proc && exec \"$@\"' sh"
     static let canHideProc = succeeds("\(withoutProc) true")

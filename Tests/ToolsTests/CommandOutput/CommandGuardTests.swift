@@ -24,6 +24,17 @@ import Testing
         }
     }
 
+    @Test func `a flood of signals is handled once, in the order of the last arrivals`() async {
+        await #expect(processExitsWith: .success) {
+            try SignalRelay.start([SIGUSR1, SIGCHLD, SIGWINCH])
+            raise(SIGUSR1)
+            raise(SIGWINCH)
+            for _ in 0..<3000 { raise(SIGCHLD) }
+            raise(SIGUSR1)
+            #expect(SignalRelay.wait(for: .zero) == [SIGWINCH, SIGCHLD, SIGUSR1])
+        }
+    }
+
     @Test func `a message to a closed pipe does not end redlock`() async {
         await #expect(processExitsWith: .success) {
             // As on macOS, where SwiftNIO leaves the signal alone.

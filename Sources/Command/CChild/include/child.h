@@ -21,6 +21,8 @@ bool child_ignores(int signal);
 struct child_process {
     pid_t pid, parent, group, session;
     long long start;
+    /// The number of threads, or 0 on macOS.
+    int threads;
     bool is_alive, is_stopped, is_halted_by_tracer;
     /// Whether this is the guard of any run.
     bool is_guard;
@@ -57,7 +59,7 @@ struct child_orders {
     long long deadline;
     /// The milliseconds from SIGTERM to SIGKILL. With 0, there is no SIGTERM.
     long long grace;
-    /// Whether the programs that were started with nohup count as daemons. This also applies to the calls of `redlock` below.
+    /// Whether programs under nohup and idle helpers count as daemons. This also applies to the calls of `redlock` below.
     bool spares_nohup;
     /// The process of the `InterruptListener`, or 0. It is no work, although it may be in the command's group.
     pid_t listener;
@@ -69,7 +71,7 @@ struct child_orders {
 ///   - arguments: the argv, preceded by one spare element that is needed to run a script without a shebang line.
 ///   - ignored: a bit mask, in which bit N stands for signal N.
 ///   - needs_lock: false if the program may outlive the lock, so that the guard never ends it.
-/// - Returns: 0 or an errno value.
+/// - Returns: 0 or an errno value, which is ENOLCK if the deadline of the orders has passed.
 int child_start(
     const char *path, char **arguments, char **environment, unsigned ignored, bool needs_lock, struct child_orders orders,
     struct child_run **run);

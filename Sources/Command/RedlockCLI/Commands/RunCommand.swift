@@ -13,8 +13,8 @@ struct RunCommand: ParsableCommand, Sendable {
         abstract: "Run a command while holding a lock.",
         usage: "redlock run RESOURCE ... [OPTIONS] -- COMMAND [ARGUMENTS]",
         discussion: """
-            Waits for the lock, runs COMMAND, and releases the lock when COMMAND and its background jobs have exited. Start a program \
-            with setsid -f if it must outlive the lock. Put pipes and redirections inside -c '...'. Otherwise, \
+            Waits for the lock, runs COMMAND, and releases the lock when COMMAND and its background jobs have exited. If COMMAND \
+            starts a server in the background, add --close. Put pipes and redirections inside -c '...'. Otherwise, \
             your shell runs them even if the lock isn't acquired.
 
             The lock is renewed while COMMAND runs. If renewal fails, COMMAND gets SIGTERM and, after a grace period, SIGKILL, both before \
@@ -35,6 +35,7 @@ struct RunCommand: ParsableCommand, Sendable {
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh
               redlock run cleanup --once-per 24h --at 02:00 -nq -- ./cleanup.sh
+              redlock run deploy --close -- /opt/tomcat/bin/startup.sh
               redlock run backup --try -c './dump >new.sql && mv new.sql backup.sql'
               redlock run encoders --permits 3 -- sh -c './encode --gpu $REDLOCK_SLOT'
               redlock run prod --try -- sh -c 'put --fence $REDLOCK_FENCING_TOKEN x.html'
@@ -135,6 +136,14 @@ struct RunCommand: ParsableCommand, Sendable {
         help: ArgumentHelp(
             "Run this line with $SHELL (or /bin/sh if unset), like flock -c. Use it instead of -- COMMAND.", valueName: "line"))
     var line: String?
+
+    @Flag(
+        name: [.customShort("o"), .customLong("close")],
+        help: """
+            Release the lock as soon as COMMAND exits, and leave its background jobs running, like flock -o. A signal or a lost lock \
+            still terminates them.
+            """)
+    var closes = false
 
     @Flag(help: "Don't request a fencing token. This reduces the load on the nodes.")
     var noFencing = false

@@ -30,6 +30,9 @@ struct ChildCommand: Sendable {
         let file = path.map(CChar.init(bitPattern:)) + [0]
         let code = child_start(file, &arguments, &environment, ignored, needsLock, orders, &run)
         if [EAGAIN, ENOMEM, EMFILE, ENFILE].contains(code) { throw CommandFailure(lacking: "a process", code) }
+        if code == ENOLCK {
+            throw CommandFailure(ExitStatus.lost, "the command has not started, because this process stalled and lost the lock")
+        }
         guard code == 0, let run else { throw ProgramLookup.failure(path, code) }
         return ChildCommand(commandGuard: CommandGuard(run: run))
     }

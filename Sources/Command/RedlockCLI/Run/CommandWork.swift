@@ -25,6 +25,8 @@ struct CommandWork {
     /// Whether a step has got that SIGTERM.
     private(set) var hasTerminatedSteps = false
     private var isKilled = false
+    /// The work of the latest poll, without the processes that are known to have changed since.
+    private(set) var survivors: [ProcessEntry] = []
 
     init(of command: ChildCommand) { run = command.commandGuard.run }
 
@@ -33,6 +35,20 @@ struct CommandWork {
         defer { free(work.table.rows) }
         let rows = UnsafeBufferPointer(start: work.table.rows, count: Int(work.table.count))
         return Reading(processes: rows.map(ProcessEntry.init(row:)), hasGroup: work.has_group, isIncomplete: work.is_incomplete)
+    }
+
+    /// Like ``read()``, and remembers the processes for ``hasKnownSurvivor()``.
+    mutating func poll() -> Reading {
+        let reading = read()
+        survivors = reading.processes
+        return reading
+    }
+
+    /// Whether a process of the latest poll is still there, unchanged. Each one is dropped at most once, so asking after every exit
+    /// costs no more than one poll in all.
+    mutating func hasKnownSurvivor() -> Bool {
+        while let last = survivors.last, ProcessEntry(reading: last.pid) != last { survivors.removeLast() }
+        return !survivors.isEmpty
     }
 
     /// Sends a signal to the group. SIGKILL goes to the steps too, and SIGCONT to those that we have stopped. Returns false if all of
@@ -87,7 +103,7 @@ struct CommandWork {
 
     /// Sends the steps' SIGTERM if it is due, repeats a SIGKILL, and returns whether any work was still alive.
     mutating func pollSurvivors() -> Bool {
-        let reading = read()
+        let reading = poll()
         guard !reading.isEmpty else { return false }
         if isKilled {
             _ = child_kill_work(run)

@@ -4,8 +4,9 @@ import Foundation
 /// order.
 ///
 /// The command's work (see ``CommandWork``) must end before another client can acquire the lock, so the run finishes only when all of it
-/// is gone. If the command exits by itself, the run waits for the rest. Otherwise, the work gets SIGTERM, and SIGKILL after the grace
-/// period. A command that catches a signal which `redlock` has not seen, and then exits, counts as having exited by itself.
+/// is gone. If the command exits by itself, the run waits for the rest, or with `--close` leaves it running. Otherwise, the work gets
+/// SIGTERM, and SIGKILL after the grace period. A command that catches a signal which `redlock` has not seen, and then exits, counts as
+/// having exited by itself.
 ///
 /// The machine also mirrors job control. A suspended `redlock` extends no lock, so it suspends itself only after all of the command
 /// has stopped, and the command resumes only if the lock is still valid. If the command catches or ignores SIGTSTP, it does not stop, so
@@ -41,6 +42,8 @@ struct RunMachine: Hashable {
     var descendantGrace = Duration.zero
     /// Whether this process descends from the command of another `redlock run`.
     var hasOuterRun = false
+    /// Whether the run finishes as soon as the command exits by itself (`--close`).
+    var leavesBackgroundWork = false
     private(set) var state = State.waiting
     /// Whether the command continues although the lock was lost (`--on-lost ignore`).
     private(set) var runsWithoutLock = false
@@ -56,7 +59,8 @@ struct RunMachine: Hashable {
     private(set) var isAskedToEnd = false
     /// Whether the lease was still valid when the command ended. It may expire after that, while the outcome is written.
     private(set) var hasEndedUnderLock = false
-    /// Whether the command has exited with a status of its own after a signal or an interrupt, so that its work is being ended.
+    /// Whether the command's work is being ended although the command seems to have exited normally: with a status of its own after a
+    /// signal or an interrupt, or by SIGPIPE, which shells don't report.
     private(set) var hasCommandExited = false
     /// The outcome of a command that has exited by itself. The run then only waits for its background work.
     private(set) var ownOutcome: Outcome?
@@ -73,7 +77,7 @@ struct RunMachine: Hashable {
     /// How long processes may take to disappear after SIGKILL. Only uninterruptible I/O takes longer.
     static let killTimeout = Duration.seconds(1)
 
-    /// Whether the programs under nohup count as daemons: after the command's own exit, and for an interactive shell.
+    /// Whether programs under nohup and idle helpers count as daemons: after the command's own exit, and for an interactive shell.
     ///
     /// In a shell, Ctrl-C may have been meant for something else, long before its user leaves. In a script, it is meant for the whole work,
     /// and a step may only have inherited its ignored SIGHUP.
@@ -223,7 +227,7 @@ struct RunMachine: Hashable {
         // A script with `set -m` passes the terminal on to a step, and reports that step's Ctrl-C only by its own exit status.
         let reportsCtrlC = usesTerminal && end == .status(128 + SIGINT)
         guard isAskedToEnd || isInterrupted || reportsCtrlC || end.signal != nil else { return commandExited(outcome, lockIsValid) }
-        hasCommandExited = end.signal == nil
+        hasCommandExited = end.signal == nil || end.signal == SIGPIPE
         // Claiming the work a second time would catch a daemon that the command has started while it cleaned up.
         let isWarned = isAskedToEnd || (isInterrupted && hasHeardInterrupt)
         let isExpected = isWarned && (end.signal.map(Self.endingSignals.contains) ?? true)
@@ -240,6 +244,7 @@ struct RunMachine: Hashable {
     private mutating func commandExited(_ outcome: Outcome, _ lockIsValid: Bool) -> [Effect] {
         ownOutcome = outcome
         guard lockIsValid else { return onLost == .ignore ? [.announceLateEnd] + finish(outcome) : killLate(after: []) }
+        if leavesBackgroundWork { return finish(outcome) }
         state = .running(stop: nil)
         usesTerminal = false
         return [.awaitBackgroundWork]
@@ -286,115 +291,5 @@ struct RunMachine: Hashable {
     private mutating func continueWithoutLock() -> [Effect] {
         defer { runsWithoutLock = true }
         return runsWithoutLock ? [] : [.announceLoss]
-    }
-}
-
-extension RunMachine {
-    enum Event: Hashable {
-        /// The lock was acquired. `isUsable` is false if the lease has already nearly expired, because this process was
-        /// paused just after the grant.
-        case locked(isUsable: Bool)
-        /// The lock was not acquired, or the command could not be started. The error has been printed.
-        case failed(status: Int32)
-        /// The command has started. It is interactive if we are in the foreground, and standard input and output are
-        /// the terminal.
-        case started(isInteractive: Bool)
-        /// This process received a signal other than SIGCHLD and SIGCONT.
-        case signalled(Int32)
-        /// This process was resumed by SIGCONT.
-        case continued(lockIsValid: Bool)
-        /// The command's group and its steps have stopped, after ``Effect/stopAll``.
-        case allStopped
-        /// This process is not suspended after all: there is no job-control shell that could resume it, or a part of the command cannot
-        /// be stopped.
-        case notStopped(lockIsValid: Bool)
-        case childStopped(by: Int32, foreground: Foreground)
-        /// The command ignores SIGTTIN, and these signals have stopped other members of its group. Nil stands for an unknown signal.
-        case membersStopped(by: Set<Int32?>, foreground: Foreground, lockIsValid: Bool)
-        case childContinued(lockIsValid: Bool)
-        /// The command has been suspended for a whole ttl, so the lock is given up. If the command is then sent
-        /// SIGTERM, it has `grace` to exit.
-        case stoppedTooLong(grace: Duration)
-        /// The command's ``SignalDispositions`` have been read. They change when a shell starts up, or replaces itself by `exec`.
-        case childExamined(isInteractiveShell: Bool)
-        /// The command's group has just got Ctrl-C, Ctrl-\ or a hang-up. The command may end, or go on.
-        case interruptHeard
-        /// The command has ended after Ctrl-C, Ctrl-\ or a hang-up, which it may have caught. ``childEnded(_:lockIsValid:)`` follows.
-        case interrupted
-        case childEnded(Outcome, lockIsValid: Bool)
-        /// The time limit of `--at-most` has passed. The command has `grace` to exit.
-        case timeOver(grace: Duration)
-        /// The lock cannot be kept. The command has `grace` to exit.
-        case lost(grace: Duration)
-        /// The timer that ``Effect/armGrace(_:)`` started has fired: the time allowed for the command to exit, or for
-        /// the wait for the lock to be cancelled, is over.
-        case graceOver
-        /// The last process of the work has exited, after the command itself.
-        case workGone(lockIsValid: Bool)
-        /// Somebody has killed the ``CommandGuard``, so the command's end will not be reported.
-        case guardDied
-    }
-
-    /// Which job is in the foreground of the controlling terminal.
-    enum Foreground: Hashable {
-        /// There is no controlling terminal.
-        case none
-        /// This process or its command is in the foreground.
-        case ours
-        /// Another job of the same shell is in the foreground.
-        case elsewhere
-    }
-
-    enum Effect: Hashable {
-        case takeLock
-        case stopWaiting
-        case startCommand
-        /// Send a signal to the command's process group. SIGKILL also goes to its steps, and SIGCONT undoes ``stopAll``.
-        case signalGroup(Int32)
-        /// A signal that did not come from us may be killing parents. Keep their children from passing for daemons.
-        case claimWork
-        /// Print that the lock is ending, and what happens to the command.
-        case announceLoss
-        /// Print that the lock expired before the command exited.
-        case announceLateEnd
-        /// Start a timer that delivers
-        /// ``Event/graceOver`` after this time. There is only one timer, so this cancels that of ``armSuspensionLimit``.
-        case armGrace(Duration)
-        /// Start a timer that delivers ``Event/stoppedTooLong(grace:)`` after one ttl, so that a suspended command
-        /// cannot keep the lock forever.
-        case armSuspensionLimit
-        /// The command has ended: send SIGTERM to its steps, and deliver ``Event/workGone(lockIsValid:)`` when all work is gone.
-        case watchWork
-        /// The command has exited by itself: take the terminal back, and deliver ``Event/workGone(lockIsValid:)`` when all work is gone.
-        case awaitBackgroundWork
-        /// Move the command to the terminal's foreground.
-        case giveTerminal
-        /// Take the terminal back for the rest of our job, and resume that.
-        case returnTerminal
-        /// Stop the rest of the command's group and its steps, and deliver ``Event/allStopped`` or ``Event/notStopped``.
-        case stopAll
-        /// Suspend this process by a signal. With `group`, also suspend the rest of our process group, which the terminal's
-        /// signal did not reach.
-        case suspendSelf(by: Int32, group: Bool)
-        case releaseLock
-        /// Let the lock expire instead of releasing it, because processes have survived SIGKILL.
-        case letLockExpire
-        case finish(Outcome)
-    }
-
-    /// How the run ended, which determines the exit status.
-    enum Outcome: Sendable, Hashable {
-        case status(Int32)
-        /// A signal killed the command, or interrupted the wait for the lock.
-        case signal(Int32)
-
-        var status: Int32 {
-            switch self {
-            case .status(let status): status
-            case .signal(let number): 128 + number
-            }
-        }
-
-        var signal: Int32? { if case .signal(let number) = self { number } else { nil } }
     }
 }

@@ -8,8 +8,8 @@ struct RunRecorder: Sendable {
     private var runs: [CronRun] = []
     private let isQuiet: Bool
 
-    /// Stores that the run begins. Throws if the job is retired, or has completed in this period.
-    init(beginning request: RunRequest, in redlock: Redlock) async throws(CommandFailure) {
+    /// Reads the records. Throws if the job is retired, or has completed in this period.
+    init(checking request: RunRequest, in redlock: Redlock) async throws(CommandFailure) {
         let command = request.command
         isQuiet = command.quiet
         // A record describes one run at a time, and permits allow several.
@@ -39,7 +39,15 @@ struct RunRecorder: Sendable {
                 + "and has completed for this period; \(release) lets it run again"
             throw CommandFailure(status: command.statusIfHeld, messages: isQuiet ? [] : [message])
         }
+    }
+
+    mutating func begin() async {
         for index in runs.indices { await runs[index].begin() }
+    }
+
+    /// Stores that the run has failed before its command could start.
+    mutating func abandon() async {
+        for index in runs.indices { await runs[index].end(exitStatus: nil) }
     }
 
     /// Stores the outcome. Call this before the release, because a run with neither an outcome nor a lock looks abandoned.

@@ -108,9 +108,11 @@ struct RunRequest: Sendable {
 
     private func lease(of redlock: Redlock) async throws(RedlockError) -> Lease? {
         // The lease extends itself, and counts as lost early enough to terminate the command within its validity.
-        let options = LeaseOptions(
+        var options = LeaseOptions(
             extendsItself: true, safetyMargin: timing.safetyMargin, fencing: fencing, atLeast: atLeast,
             waitingForNodes: waitForNodes)
+        // If the command never starts, another machine must be able to run it at once.
+        options.armsCooldownLater = true
         let names = command.resources
         let mode = command.shared ? LockMode.shared : .exclusive
         let ttl = timing.ttl

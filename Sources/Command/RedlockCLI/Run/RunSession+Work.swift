@@ -5,6 +5,7 @@ import Foundation
 extension RunSession {
     /// A shorter wait is not announced, because cron would mail the line. A `tee` needs a moment to finish, and so does a daemon to detach.
     private static let silentWait = Duration.milliseconds(500)
+    private static let restPerProcess = Duration.milliseconds(1)
 
     func awaitBackgroundWork() {
         work?.forgetClaims()
@@ -23,14 +24,16 @@ extension RunSession {
     func keepPollingWork(next delay: Duration, atMost limit: Duration) {
         pollWork()
         guard outcome == nil else { return }
-        executor.after(delay) { self.keepPollingWork(next: min(delay * 2, limit), atMost: limit) }
+        // A poll reads every process, which must not keep this process busy for as long as thousands of jobs run.
+        let rest = machine.awaitsBackgroundWork ? Self.restPerProcess * (work?.survivors.count ?? 0) : .zero
+        executor.after(max(delay, rest)) { self.keepPollingWork(next: min(delay * 2, limit), atMost: limit) }
     }
 
     /// Tells the machine if the command and the rest of the work are gone.
     func pollWork() {
         var isGone = false
         if machine.awaitsBackgroundWork {
-            isGone = work?.read().isEmpty == true
+            isGone = work?.poll().isEmpty == true
         } else if case .ending(_?, _) = machine.state {
             isGone = work?.pollSurvivors() != true
             if machine.hasCommandExited, work?.hasTerminatedSteps == true { announceLeftovers() }
@@ -63,6 +66,6 @@ extension RunSession {
         RunMessages.log(
             "the command has exited; keeping the lock on \(request.name) and waiting for "
                 + (names.isEmpty ? "its process group" : names.joined(separator: ", "))
-                + "; start a program with setsid -f if it must outlive the lock")
+                + "; add --close if such programs must outlive the lock")
     }
 }

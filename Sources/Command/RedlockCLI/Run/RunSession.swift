@@ -46,7 +46,9 @@ final class RunSession: @unchecked Sendable {
     init(_ request: RunRequest) throws(CommandFailure) {
         self.request = request
         let hasOuterRun = getenv("REDLOCK_RESOURCE") != nil
-        machine = RunMachine(onLost: request.timing.onLost, descendantGrace: request.timing.descendantGrace, hasOuterRun: hasOuterRun)
+        machine = RunMachine(
+            onLost: request.timing.onLost, descendantGrace: request.timing.descendantGrace, hasOuterRun: hasOuterRun,
+            leavesBackgroundWork: request.command.closes)
         lossExplanation = "the lock on \(request.name) is lost: it was not renewed while this process was stopped"
         try SignalRelay.start(Self.signals)
         try RunMessages.start()
@@ -87,7 +89,6 @@ final class RunSession: @unchecked Sendable {
         var recorder = recorder
         await recorder?.end(exitStatus: outcome?.status ?? ExitStatus.lost, wasInterrupted: machine.isAskedToEnd || machine.isInterrupted)
         if !letsLockExpire, let lease {
-            // If the command never ran, another machine can run it at once, so it leaves no cooldown.
             if child == nil {
                 await lease.releaseUnused()
             } else if request.leavesCooldown {
@@ -144,7 +145,7 @@ final class RunSession: @unchecked Sendable {
         switch number {
         case SIGCHLD:
             pollChild()
-            pollWork()
+            if work?.hasKnownSurvivor() == false { pollWork() }
         case InterruptListener.alert:
             examineChild()
             handle(.interruptHeard)
@@ -285,7 +286,11 @@ final class RunSession: @unchecked Sendable {
             )
         case .armGrace(let grace):
             graceEndsAt = .now + grace
-            arm(grace) { $0.handle(.graceOver) }
+            arm(grace) { session in
+                // Killing thousands of processes can take the whole time, without leaving a survivor.
+                if case .ending(_, isKilled: true) = session.machine.state { session.pollWork() }
+                session.handle(.graceOver)
+            }
         case .armSuspensionLimit:
             arm(request.timing.ttl) { session in
                 // The command may have resumed since the last poll.
@@ -348,18 +353,35 @@ final class RunSession: @unchecked Sendable {
         acquisition = start { session in
             defer { announcer.cancel() }
             do throws(CommandFailure) {
-                let lease = try await session.request.takeLock(of: session.redlock, pauseWaiter: session.pauseWaiter)
-                session.lease = lease
-                // A conflict is shown despite `--quiet`, because the lock does not protect as its user believes.
-                let faults = await session.redlock.settingsFaults(from: session.request.command.quiet ? .conflict : .database)
-                for fault in faults { RunMessages.log("warning: \(fault)") }
-                session.recorder = try await RunRecorder(beginning: session.request, in: session.redlock)
-                session.handle(.locked(isUsable: lease.isValid && lease.mustStopBy > .now))
+                session.handle(.locked(isUsable: try await session.acquireForCommand()))
             } catch {
                 if case .waiting = session.machine.state { error.messages.forEach(RunMessages.log) }
                 session.handle(.failed(status: error.status))
             }
         }
+    }
+
+    /// Acquires the lock, and records that the job begins. If the lease has nearly expired by then, undoes both and returns false.
+    private func acquireForCommand() async throws(CommandFailure) -> Bool {
+        let lease = try await request.takeLock(of: redlock, pauseWaiter: pauseWaiter)
+        self.lease = lease
+        func isUsable() -> Bool { lease.isValid && lease.mustStopBy > .now }
+        // A conflict is shown despite `--quiet`, because the lock does not protect as its user believes.
+        let faults = await redlock.settingsFaults(from: request.command.quiet ? .conflict : .database)
+        for fault in faults { RunMessages.log("warning: \(fault)") }
+        var recorder = try await RunRecorder(checking: request, in: redlock)
+        // Without the lock, our record could hide the run of another machine.
+        if isUsable() {
+            await recorder.begin()
+            if isUsable() {
+                self.recorder = recorder
+                return true
+            }
+            await recorder.abandon()
+        }
+        await lease.releaseUnused()
+        self.lease = nil
+        return false
     }
 
     private func startCommand() {
@@ -384,6 +406,7 @@ final class RunSession: @unchecked Sendable {
             handle(.failed(status: error.status))
             return
         }
+        lease.armCooldown()
         self.child = child
         work = CommandWork(of: child)
         handle(.started(isInteractive: isInteractive))

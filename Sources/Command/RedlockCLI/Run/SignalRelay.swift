@@ -20,6 +20,8 @@ private func relay(_ number: Int32) {
 /// Unlike blocking the signals, this works whichever threads exist, and leaves no signal mask for the command to
 /// inherit. A process has one relay, which is never stopped.
 enum SignalRelay {
+    private static let pipeCapacity = 65_536
+
     /// Installs a handler that writes each of these signals to a pipe, from which they are read as events. Signals
     /// that were ignored at launch stay ignored, except SIGCHLD, which is needed to wait for children.
     ///
@@ -57,15 +59,19 @@ enum SignalRelay {
     static func wake() { relay(0) }
 
     /// Waits for signals and returns their numbers. `span` is the timeout, or nil to wait indefinitely.
+    ///
+    /// A signal that has arrived several times is returned once, in its last place, so that a flood cannot keep the caller from its timers.
     static func wait(for span: Duration?) -> [Int32] {
         var state = pollfd(fd: readingEnd.load(ordering: .relaxed), events: Int16(POLLIN), revents: 0)
         // Round up, or the caller would spin during the last millisecond.
         let milliseconds =
             span.map { Int32((min(max($0, .zero), .seconds(3600)) / .milliseconds(1)).rounded(.up)) } ?? -1
         guard poll(&state, 1, milliseconds) > 0 else { return [] }
-        var bytes = [UInt8](repeating: 0, count: 256)
-        let count = read(state.fd, &bytes, bytes.count)
-        return bytes.prefix(max(count, 0)).filter { $0 != 0 }.map(Int32.init)
+        let bytes = [UInt8](unsafeUninitializedCapacity: pipeCapacity) { buffer, count in
+            count = max(read(state.fd, buffer.baseAddress, buffer.count), 0)
+        }
+        var seen: Set<UInt8> = [0]
+        return bytes.reversed().filter { seen.insert($0).inserted }.reversed().map(Int32.init)
     }
 
     /// Suspends this process as the terminal does, by SIGTSTP, SIGTTIN or SIGTTOU, and returns when it is resumed. With `group`, the

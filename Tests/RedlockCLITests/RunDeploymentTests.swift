@@ -1,0 +1,77 @@
+import Foundation
+import RedisServers
+import TestSupport
+import Testing
+
+extension EndToEnd {
+    /// Scripts that start servers, and tools that leave helpers behind.
+    @Suite("A deployment under redlock run", .takesTurns, .timeLimit(.minutes(5)), .enabled(if: Machine.hasProc, "needs Linux"))
+    struct RunDeploymentTests {
+        /// Ends when the test removes its folder.
+        private static let server = "echo $$ >left; while [ -f job ]; do sleep 0.1; done"
+        private static let untilLeft = "until [ -s left ]; do :; done"
+
+        private func running(_ job: String, line: String, _ body: (SupervisedRun, RedisServer) async throws -> Void) async throws {
+            try await withRedisServer { redis in
+                try await SupervisedRun.with(Program(trusting: [redis.url]), line: line, files: ["job": job, "server": Self.server]) {
+                    try await body($0, redis)
+                }
+            }
+        }
+
+        /// Waits for the end of the run, and returns whether the process in the file `left` has outlived it.
+        private func leavesProgram(_ run: SupervisedRun) async throws -> Bool {
+            let left = try await run.pid(in: "left")
+            try #require(await run.process.waitUntilGone(seconds: 60), "\(run["output"])")
+            return try ProcessTable.alive(among: [left]) == [left]
+        }
+
+        @Test(arguments: ["-o", "--close"])
+        func `with --close, the lock is released and the server lives on`(flag: String) async throws {
+            try await running("sh server & exit 3", line: "exec ./redlock run x \(flag) -- sh job") { run, redis in
+                #expect(try await leavesProgram(run))
+                #expect(run.process.exitCode == 3)
+                #expect(try await redis.cli("EXISTS", "x") == "0")
+            }
+        }
+
+        @Test(arguments: ["trap 'exit 0' TERM; kill $PPID; sleep 60", "kill -KILL $$", "redis-cli -u $NODE DEL x; sleep 60"])
+        func `with --close, a signal or a lost lock still terminates the server`(ending: String) async throws {
+            let line = "NODE=$REDLOCK_NODES exec ./redlock run x --ttl 5s --close -- sh job"
+            try await running("sh server & \(Self.untilLeft); \(ending)", line: line) { run, _ in
+                #expect(try await !leavesProgram(run))
+            }
+        }
+
+        /// Each program is a copy of bash, so that it has the name and the arguments of the real one.
+        @Test(arguments: [
+            ("./git credential-cache--daemon socket", false), ("./git fetch credential-cache--daemon", true),
+            ("true | ./ssh jump -W '[db]:22'", false), ("./ssh jump -W '[db]:22' <job", true), ("true | ./ssh jump ping -W 5", true),
+        ])
+        func `the helpers of git and ssh are not waited for, but their work is`(program: String, isWork: Bool) async throws {
+            let job = """
+                cp "$BASH" git; cp "$BASH" ssh; for script in credential-cache--daemon fetch jump; do cp server $script; done
+                \(program) &
+                \(Self.untilLeft)
+                """
+            try await running(job, line: "exec ./redlock run x -- bash job") { run, _ in
+                guard isWork else { return #expect(try await leavesProgram(run)) }
+                try await eventually("the line") { run["output"].contains { $0.contains("add --close") } }
+                #expect(run.process.isRunning)
+            }
+        }
+
+        @Test(arguments: [
+            ("setsid -f sh server; \(untilLeft)", true), ("sh server & \(untilLeft)", false),
+            ("setsid sh server & \(untilLeft); sleep 3", false),
+        ])
+        func `a script that dies of SIGPIPE leaves its daemons, but not its steps`(start: String, isDaemon: Bool) async throws {
+            let line = "./redlock run x -- env --default-signal sh job | true; exit ${PIPESTATUS[0]}"
+            try await running("\(start); while echo started; do :; done", line: line) { run, _ in
+                #expect(try await leavesProgram(run) == isDaemon)
+                #expect(run.process.exitCode == 128 + SIGPIPE)
+                #expect(run["output"].contains { $0.contains("terminating the programs") } != isDaemon)
+            }
+        }
+    }
+}
