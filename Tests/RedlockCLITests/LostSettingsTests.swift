@@ -69,19 +69,23 @@ struct LostSettingsTests {
     @Test func `an inner run refuses to use a default, through any number of runs`() async throws {
         try await withScripts { program in
             let refusal = "redlock: an outer `redlock run` has set prefix, and this run would use the default; add --pass-nodes"
+            let choice = refusal.replacing("add --pass-nodes", with: "set REDLOCK_PREFIX here")
             let outer = "REDLOCK_PREFIX=shop: $R run a -q"
             let inner = "$R run c -q --node $URL -- true"
             let scripts = [
                 ("\(outer) -- \(inner)", refusal),
-                ("$R run a -q --prefix shop: -- \(inner)", refusal),
-                (#"echo 'prefix: shop' >"$D/file"; $R run a -q --config "$D/file" -- \#(inner)"#, refusal),
-                ("$R run a -q --max-ttl 9s -- \(inner)", refusal.replacing("prefix", with: "max-ttl")),
+                ("$R run a -q --prefix shop: -- \(inner)", choice),
+                ("$R run a -q --prefix shop: --pass-nodes -- \(inner)", choice),
+                ("\(outer) --prefix '' -- \(inner)", refusal),
+                (#"echo 'prefix: shop' >"$D/file"; $R run a -q --config "$D/file" -- \#(inner)"#, choice),
+                ("$R run a -q --max-ttl 9s -- \(inner)", choice.replacing("prefix", with: "max-ttl").replacing("PREFIX", with: "MAX_TTL")),
                 ("$R run a -q --max-ttl 60s -- \(inner)", ""),
                 ("\(outer) --pass-nodes -- \(inner)", ""),
                 ("\(outer) -- \(inner.replacing("-q", with: "-q --prefix shop:"))", ""),
                 ("\(outer) -- env REDLOCK_PREFIX= \(inner)", ""),
                 ("\(outer) -- $R run b -q --node $URL --prefix shop: -- \(inner)", refusal),
-                ("\(outer) -- $R run b -q --node $URL --prefix shop: --pass-nodes -- \(inner)", ""),
+                ("\(outer) -- $R run b -q --node $URL --prefix shop: --pass-nodes -- $R run c -q -- true", ""),
+                ("\(outer) -- $R run b -q --node $URL --prefix shop: --pass-nodes -- \(inner)", refusal),
                 ("\(outer) --pass-nodes -- $R run b -q -- \(inner)", refusal),
                 ("\(outer) -- env REDLOCK_PREFIX=shop: $R run b -q --node $URL --pass-nodes -- \(inner)", ""),
                 ("REDLOCK_PREFIX= $R run a -q -- \(inner)", ""),
@@ -124,7 +128,7 @@ struct LostSettingsTests {
         let file = ConfigurationReader(path: #filePath, environment: environment)
         settings.file = file
         try file.read("nodes: [redis://a]\npassword-env: SECRET", into: &settings)
-        let changes = try PassedSettings(settings: settings, environment: environment).passing()
+        let changes = try PassedSettings(settings: settings, environment: environment).optionsAsVariables()
         #expect(changes["REDLOCK_USER"] == .some(nil) && changes["REDLOCK_PASSWORD"] == "s3cret")
     }
 
@@ -145,7 +149,8 @@ struct LostSettingsTests {
             let file = #"printf 'prefix: shop\nlanes: 2\nsentinel: {password-env: SECRET}' >"$D/file""#
             let outer = #"SECRET=s3cret REDLOCK_CONFIG="$D/file" $R run a -q --"#
             let names = try await program.shell("\(file); \(outer) printenv _REDLOCK_REMOVED")
-            #expect(names.output == "REDLOCK_CONFIG:sentinel.password REDLOCK_NODES REDLOCK_PREFIX:set SECRET\n", "\(names)")
+            let expected = "REDLOCK_CONFIG:prefix REDLOCK_CONFIG:sentinel.password REDLOCK_NODES REDLOCK_PREFIX:passed SECRET\n"
+            #expect(names.output == expected, "\(names)")
             let lostFile = try await program.shell("\(outer) $R run b -q --node $URL -- true")
             #expect(lostFile.status == 64 && lostFile.errors.contains("has set prefix"), "\(lostFile)")
             let lostPassword = try await program.shell(#"\#(outer) $R run b -q --node $URL --config "$D/file" -- true"#)

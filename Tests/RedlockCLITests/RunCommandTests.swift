@@ -64,7 +64,7 @@ extension EndToEnd {
                 #expect(nested.status == 64 && nested.errors.contains("--pass-nodes"), "\(nested)")
                 let passed = try await program(
                     "run", "x", "--config", file.path, "--pass-nodes", "--", "sh", "-c", print)
-                #expect(passed.output == "none \(file.path) s3cret kept\n", "\(passed)")
+                #expect(passed.output == "\(url) /dev/null s3cret kept\n", "\(passed)")
             }
         }
 

@@ -150,8 +150,8 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Flag(
         help: """
-            Pass this run's nodes, settings and passwords on in COMMAND's environment, so that COMMAND can call redlock itself. This \
-            includes options such as --prefix and --config.
+            Leave the REDLOCK_ variables and passwords in COMMAND's environment, so that COMMAND can call redlock itself. Until this \
+            run ends, an inner redlock without nodes of its own also gets this run's options, such as --prefix and --config.
             """)
     var passNodes = false
 
@@ -240,7 +240,7 @@ struct RunCommand: ParsableCommand, Sendable {
             RunRequest(
                 command: self, deployment: deployment, timing: timing, period: try CronPeriod(oncePer: oncePer, at: at),
                 program: try ProgramLookup.find(arguments[0]), arguments: arguments,
-                settingVariables: passNodes ? try passed.passing() : passed.hiding(passwordVariables: deployment.passwordVariables)))
+                settingVariables: try passNodes ? passed.passing() : passed.hiding(passwordVariables: deployment.passwordVariables)))
         let outcome = session.run()
         session.endIfInterrupted(outcome)
         throw ExitCode(outcome.status)

@@ -21,33 +21,52 @@ enum LostSettings {
         }
     }
 
-    /// The shared settings that an outer run has set, and that are at their defaults here.
-    private static func defaulted(_ removed: RemovedVariables, in settings: Settings) -> [String] {
-        shared.filter { removed.contains(sharedKey: $0) && settings.wouldUse(defaultFileKey: $0) }
+    /// The shared settings that nothing sets here. An empty variable says that the default is meant.
+    private static func unsetKeys(in settings: Settings) -> [String] {
+        shared.filter { settings.environment[Setting.variable($0)] == nil && settings.wouldUse(defaultFileKey: $0) }
     }
 
     /// Why a run must not go on with the defaults of shared settings; nil if it may.
-    static func error(about removed: RemovedVariables, in settings: Settings) -> String? {
-        let hidden = defaulted(removed, in: settings)
-        let lost = shared.filter { hidden.contains($0) || removed.contains(passedKey: $0) && settings.wouldUse(defaultFileKey: $0) }
-        guard !lost.isEmpty else { return nil }
-        let passing = hidden.isEmpty ? "" : "add --pass-nodes to each outer run, or "
-        return "an outer `redlock run` has set \(lost.joined(separator: ", ")), and this run would use the default; "
-            + "\(passing)set \(lost.map(Setting.variable).joined(separator: ", ")) here (empty for the default)"
+    ///
+    /// - Parameter replacesFile: whether `--config` is given, so that the file of REDLOCK_CONFIG would not have applied.
+    static func error(about removed: RemovedVariables, in settings: Settings, replacesFile: Bool) -> String? {
+        let hidden = unsetKeys(in: settings).filter { removed.contains(sharedKey: $0) || !replacesFile && removed.contains(fileKey: $0) }
+        // `--pass-nodes` only restores the variables for a command with its own nodes. Any other command would get the options too.
+        guard !hidden.isEmpty, settings.nodes != nil else { return differenceFromOuterRun(removed, in: settings) }
+        return fallback(on: hidden, remedy: "add --pass-nodes to each outer run, or ")
+    }
+
+    /// Describes the defaults that this run would use on the servers of an outer run that has other values. Only the user knows
+    /// whether the command belongs with that run, or with direct calls of itself.
+    private static func differenceFromOuterRun(_ removed: RemovedVariables, in settings: Settings) -> String? {
+        let keys = unsetKeys(in: settings).filter(removed.contains(keyOfRun:))
+        guard !keys.isEmpty, settings.outer?.state != .ended else { return nil }
+        guard settings.nodes != nil else {
+            return "this command has no nodes; if it also runs on its own, give it --node or --config; "
+                + "otherwise, --pass-nodes on the outer `redlock run` gives it that run's nodes and \(keys.joined(separator: ", "))"
+        }
+        return settings.outer?.run.mayShareServer(with: settings) == false ? nil : fallback(on: keys, remedy: "")
+    }
+
+    private static func fallback(on keys: [String], remedy: String) -> String {
+        "an outer `redlock run` has set \(keys.joined(separator: ", ")), and this run would use the default; "
+            + "\(remedy)set \(keys.map(Setting.variable).joined(separator: ", ")) here (empty for the default)"
     }
 
     /// The warning about removed variables that would have decided an essential setting.
     ///
     /// - Parameter replacesFile: whether `--config` is given, so that the file of REDLOCK_CONFIG would not have applied.
     static func warning(about removed: RemovedVariables, in settings: Settings, replacesFile: Bool) -> String? {
-        let defaulted = defaulted(removed, in: settings)
+        let defaulted = unsetKeys(in: settings).filter(removed.contains(sharedKey:))
         var lost = essential.filter {
             defaulted.contains($0) || removed.contains(Setting.variable($0)) && settings.wouldUse(variableFor: $0)
         }
         .map(Setting.variable)
-        let lostKeys = essential.filter { removed.contains(fileKey: $0) && settings.wouldUse(defaultFileKey: $0) }
+        let lostKeys = essential.filter { key in
+            removed.contains(fileKey: key) && settings.environment[Setting.variable(key)] == nil && settings.wouldUse(defaultFileKey: key)
+        }
         if !replacesFile, !lostKeys.isEmpty { lost.append("REDLOCK_CONFIG (\(lostKeys.joined(separator: ", ")))") }
-        guard !lost.isEmpty else { return nil }
+        guard !lost.isEmpty else { return differenceFromOuterRun(removed, in: settings).map { "warning: \($0)" } }
         return "warning: this command runs without \(lost.joined(separator: ", ")), \(explanation)"
     }
 

@@ -53,9 +53,13 @@ struct NodeOptions: ParsableArguments, Sendable {
     /// Reads the settings. In order of precedence: options, the file of `--config`, environment variables, the file of REDLOCK_CONFIG.
     /// With `--config`, that last file does not apply at all.
     func settings() throws -> Settings {
-        let environment = ProcessInfo.processInfo.environment
+        var environment = ProcessInfo.processInfo.environment
         UnknownVariables.warnings(about: environment).forEach(StandardError.log)
         var settings = Settings()
+        settings.outer = OuterRun(in: environment).map { (run: $0, state: $0.process.readState()) }
+        if let outer = settings.outer, node.isEmpty, config == nil {
+            environment = try outer.run.passingOptions(to: environment, state: outer.state)
+        }
         let defaultFile = ConfigurationReader(defaultFileIn: environment)
         if config == nil, !defaultFile.path.isEmpty {
             settings.file = defaultFile
@@ -87,8 +91,9 @@ struct NodeOptions: ParsableArguments, Sendable {
     /// Rejects settings with which a run could take another lock than its user means, because a shared setting has fallen back on its
     /// default. Other subcommands only warn.
     func refuseLostSettings(in settings: Settings) throws {
-        let environment = ProcessInfo.processInfo.environment
-        if let error = LostSettings.error(about: RemovedVariables(in: environment), in: settings) { throw ValidationError(error) }
+        let environment = settings.environment
+        let removed = RemovedVariables(in: environment)
+        if let error = LostSettings.error(about: removed, in: settings, replacesFile: config != nil) { throw ValidationError(error) }
         guard config != nil else { return }
         let replaced = ReplacedFile(ConfigurationReader(defaultFileIn: environment).outline(), in: environment)
         if let error = replaced.error(for: settings) { throw ValidationError(error) }
@@ -96,7 +101,7 @@ struct NodeOptions: ParsableArguments, Sendable {
 
     /// - Parameter isQuiet: whether to leave out the warnings about certificates, and about a replaced file of other servers.
     func deployment(of settings: Settings, isQuiet: Bool) throws -> Deployment {
-        let environment = ProcessInfo.processInfo.environment
+        let environment = settings.environment
         // This warning comes even with `--quiet`, because cron's mail may be its only reader. It also explains some of the errors below.
         let removed = RemovedVariables(in: environment)
         if let warning = LostSettings.warning(about: removed, in: settings, replacesFile: config != nil) { StandardError.log(warning) }

@@ -6,6 +6,7 @@ import RedlockNode
 /// The changes to the environment with which a run passes its settings on to its command, or hides them. A nil value removes a variable.
 struct PassedSettings {
     let settings: Settings
+    /// The variables as this process found them, without the options of an outer run.
     let environment: [String: String]
 
     /// Says that an empty REDLOCK_PREFIX overrides the file, as `--prefix ''` has done. An empty variable otherwise counts as unset.
@@ -16,25 +17,47 @@ struct PassedSettings {
     }
 
     /// Removes the settings and passwords, and leaves their names in ``RemovedVariables``.
-    func hiding(passwordVariables: [String]) -> [String: String?] {
+    func hiding(passwordVariables: [String]) throws -> [String: String?] {
         let hidden = environment.keys.filter { $0.hasPrefix("REDLOCK_") } + passwordVariables
-        let fileKeys = ConfigurationReader(defaultFileIn: environment).outline().values.keys
+        let fileValues = ConfigurationReader(defaultFileIn: environment).outline().values
+        let fileKeys = fileValues.keys.filter { LostSettings.essential.contains($0) && !LostSettings.shared.contains($0) }
+        var variableValues: [String: String] = [:]
+        for key in LostSettings.shared { variableValues[key] = environment[Setting.variable(key)] }
         var removed = RemovedVariables(in: environment)
         removed.insert(
-            hidden.filter { !RunRequest.ownVariables.contains($0) },
-            fileKeys: fileKeys.filter { LostSettings.essential.contains($0) && !LostSettings.shared.contains($0) })
-        removed.insert(sharedKeys: LostSettings.sharedKeys(changedBy: settings.values))
-        var changes: [String: String?] = [RemovedVariables.variable: removed.value]
+            hidden.filter { !RunRequest.ownVariables.contains($0) }, fileKeys: fileKeys + LostSettings.sharedKeys(changedBy: fileValues))
+        removed.insert(sharedKeys: LostSettings.sharedKeys(changedBy: variableValues.filter { !$0.value.trimmedSetting.isEmpty }))
+        var changes = try records(removed, options: [:])
         for name in hidden + [Self.emptyPrefixVariable] { changes.updateValue(nil, forKey: name) }
         return changes
     }
 
-    /// Makes an inner `redlock` without options arrive at our settings.
+    /// Leaves all variables as they are, and puts our options into the record that only an inner `redlock` reads.
+    func passing() throws -> [String: String?] {
+        let passed = settings.environment.changed(by: try optionsAsVariables())
+        var options: [String: String?] = [:]
+        for name in Set(passed.keys).union(environment.keys) where passed[name] != environment[name] {
+            options.updateValue(passed[name], forKey: name)
+        }
+        return try records(RemovedVariables(in: environment), options: options)
+    }
+
+    /// The variables of ``RemovedVariables`` and ``OuterRun``. They replace what an outer run has said about its own options.
+    private func records(_ removed: RemovedVariables, options: [String: String?]) throws -> [String: String?] {
+        let keys = LostSettings.sharedKeys(changedBy: settings.values)
+        var removed = removed
+        removed.replaceKeysOfRun(with: keys)
+        let run = OuterRun(process: RunProcess(), servers: settings.serverAddresses, options: options, found: environment)
+        let hasNews = !keys.isEmpty || !options.isEmpty
+        return [RemovedVariables.variable: removed.value, OuterRun.variable: hasNews ? try run.encoded() : nil]
+    }
+
+    /// The changes to `settings.environment` with which an inner `redlock` without options arrives at our settings.
     ///
     /// Options become variables, and the file becomes REDLOCK_CONFIG. That file ranks below the variables, so those that it has overridden
-    /// get its values. No other value of the file becomes a variable, which would override an inner command's own REDLOCK_CONFIG. The
-    /// exception is a file that cannot be read again, such as a pipe.
-    func passing() throws -> [String: String?] {
+    /// get its values. No other value of the file becomes a variable, unless the file cannot be read again, as with a pipe.
+    func optionsAsVariables() throws -> [String: String?] {
+        let environment = settings.environment
         let isFileLost = settings.file?.isRegularFile == false
         var values: [String: String?] = [:]
         func needsVariable(_ key: String) -> Bool {
@@ -47,9 +70,7 @@ struct PassedSettings {
         for group in accessGroups where isFileLost || group.keys.contains(where: { environment[Setting.variable($0)] != nil }) {
             values.merge(group) { $1 }
         }
-        var removed = RemovedVariables(in: environment)
-        removed.insert(passedKeys: LostSettings.sharedKeys(changedBy: settings.values))
-        var changes: [String: String?] = [RemovedVariables.variable: removed.value]
+        var changes: [String: String?] = [:]
         for (key, text) in values { changes.updateValue(text.map { Self.variableText($0, key: key) }, forKey: Setting.variable(key)) }
         if values["prefix"] == "" { changes[Self.emptyPrefixVariable] = "1" }
         return changes
@@ -61,7 +82,7 @@ struct PassedSettings {
         guard isFileLost || !nodes.contains(where: \.hasOwnAccess) else { return nil }
         let urls = nodes.map(\.text.trimmedSetting)
         let list = urls.joined(separator: ",")
-        try require(URLList.urls(in: list) == urls, "--pass-nodes cannot list these URLs in REDLOCK_NODES; percent-encode their passwords")
+        try require(URLList.urls(in: list) == urls, "--pass-nodes cannot pass these URLs on; percent-encode their passwords")
         return list
     }
 

@@ -5,9 +5,12 @@ import RedlockNode
 ///
 /// A run hides its settings and passwords from its command. An inner `redlock` would then fall back on the defaults, and could take
 /// another lock without a word. So the run leaves the names, never the values, in one variable. For REDLOCK_CONFIG it lists the keys of
-/// the file, which tell the inner command what it has lost. A shared setting that was not at its default is listed whatever its source:
+/// the file, which tell the inner command what it has lost. `:set` marks a shared setting whose variable was not at its default.
 ///
-///     _REDLOCK_REMOVED="REDIS_PASSWORD REDLOCK_CONFIG:nodes REDLOCK_MAX_TTL:set REDLOCK_PREFIX REDLOCK_PREFIX:set"
+/// `:passed` marks each shared setting that the nearest outer run doesn't have at its default, whatever the source. Unlike the other
+/// entries, these count only for that run's servers, and until it ends (``OuterRun``):
+///
+///     _REDLOCK_REMOVED="REDIS_PASSWORD REDLOCK_CONFIG:nodes REDLOCK_MAX_TTL:passed REDLOCK_PREFIX REDLOCK_PREFIX:set"
 struct RemovedVariables {
     /// The name does not begin with REDLOCK_, because an earlier version would warn of it as an unknown setting, and remove it.
     static let variable = "_REDLOCK_REMOVED"
@@ -32,15 +35,18 @@ struct RemovedVariables {
     /// Whether REDLOCK_CONFIG was removed, and its file had this key.
     func contains(fileKey key: String) -> Bool { entries.contains(Self.entry(forFileKey: key)) }
 
-    /// Whether an outer run had a shared setting that was not at its default.
+    /// Whether the variable of a shared setting was removed, and was not at its default.
     func contains(sharedKey key: String) -> Bool { entries.contains(Self.entry(forSharedKey: key)) }
 
-    /// Whether an outer run has passed such a setting on. The command may have replaced it since, as by its own REDLOCK_CONFIG.
-    func contains(passedKey key: String) -> Bool { entries.contains(Self.entry(forPassedKey: key)) }
+    /// Whether the nearest outer run has a shared setting that is not at its default.
+    func contains(keyOfRun key: String) -> Bool { entries.contains(Self.entry(forKeyOfRun: key)) }
 
     mutating func insert(sharedKeys: [String]) { entries.formUnion(sharedKeys.map(Self.entry(forSharedKey:))) }
 
-    mutating func insert(passedKeys: [String]) { entries.formUnion(passedKeys.map(Self.entry(forPassedKey:))) }
+    mutating func replaceKeysOfRun(with keys: [String]) {
+        entries.subtract(LostSettings.shared.map(Self.entry(forKeyOfRun:)))
+        entries.formUnion(keys.map(Self.entry(forKeyOfRun:)))
+    }
 
     /// Adds the variables that this run removes. Those that are empty have had no effect, and are left out.
     ///
@@ -55,5 +61,5 @@ struct RemovedVariables {
 
     private static func entry(forSharedKey key: String) -> String { "\(Setting.variable(key)):set" }
 
-    private static func entry(forPassedKey key: String) -> String { "\(Setting.variable(key)):passed" }
+    private static func entry(forKeyOfRun key: String) -> String { "\(Setting.variable(key)):passed" }
 }

@@ -33,9 +33,14 @@ struct Settings: Sendable {
     var keysOfOptions: Set<String> = []
     /// The file of `--config` or REDLOCK_CONFIG, whichever applies.
     var file: ConfigurationReader?
+    /// The variables that were read, with any options that an outer run has passed on.
+    private(set) var environment: [String: String] = [:]
+    /// The run under which this command was started, if it has left a record.
+    var outer: (run: OuterRun, state: RunProcess.State)?
 
     /// Reads the REDLOCK_ variables. An empty variable counts as unset.
     mutating func read(environment: [String: String]) throws {
+        self.environment = environment
         func value(_ name: String) -> String? {
             environment[Setting.variable(name)].flatMap { $0.trimmedSetting.isEmpty ? nil : $0 }
         }
