@@ -109,6 +109,7 @@ struct LostSettingsTests {
             let outers = [
                 "\(wrong) $R run x --node $URL --prefix 'a #b'", "\(wrong) $R run x --config file", "REDLOCK_CONFIG=file $R run x",
                 "$R run x --config file --prefix ''", "cat file | \(wrong) $R run x --config /dev/stdin",
+                #"$R run x --prefix "'\$SYS:'""#,
             ]
             for outer in outers {
                 let result = try await program.shell("\(files); \(outer) --pass-nodes -- sh -c 'cd /; $R run x -nq -E 7 -- true'")
@@ -142,6 +143,17 @@ struct LostSettingsTests {
         var message: String?
         do { try settings.read(environment: ["REDLOCK_\(name)": value]) } catch { message = "\(error)" }
         #expect(message == (isRefused ? "REDLOCK_\(name) has a comment in its value; move the comment to a line of its own" : nil))
+    }
+
+    @Test(arguments: [
+        ("${APP_ENV}:", true), ("shop:$ENV:", true), ("$(env):", true), ("{{ .Values.env }}:", true), (#""${env:-dev}:""#, true),
+        ("{app}:", false), ("{a}{b}:", false), ("Shop$Locks:", false), ("$locks:", false), ("us$:", false), ("'${APP_ENV}:'", false),
+    ])
+    func `a placeholder in a prefix is an error`(prefix: String, isRefused: Bool) {
+        var settings = Settings()
+        let file = "prefix: |-\n  \(prefix)\nnodes: ['redis://:pa$SWORD@a']"
+        #expect(((try? ConfigurationReader(path: "file", environment: [:]).read(file, into: &settings)) == nil) == isRefused)
+        #expect(((try? settings.read(environment: ["REDLOCK_PREFIX": prefix, "REDLOCK_PASSWORD": "${X}"])) == nil) == isRefused)
     }
 
     @Test func `the command learns the names of variables and keys, and no value`() async throws {

@@ -107,8 +107,9 @@ struct PassedSettings {
         path.hasPrefix("/") ? path : FileManager.default.currentDirectoryPath + "/" + path
     }
 
-    /// Quotes a value that would otherwise be taken for one with a comment.
+    /// Quotes a value that would otherwise be taken for one with a comment or a placeholder.
     private static func variableText(_ text: String, key: String) -> String {
+        if Setting.hasPlaceholder(text, key: key) { return "'\(text)'" }
         guard Setting.hasComment(text, key: key) else { return text }
         return text.contains("\"") ? "'\(text)'" : "\"\(text)\""
     }

@@ -83,6 +83,9 @@ package struct Setting: Sendable {
         self.name = name
         self.isText = isText
         self.read = { text, configuration throws(Remedy) in
+            guard !Self.hasPlaceholder(text, key: name) else {
+                throw Remedy("it has a placeholder such as ${NAME}, which nothing has expanded; write the value itself")
+            }
             try read(try Self.sanitized(text, "it"), &configuration)
         }
     }
@@ -108,6 +111,15 @@ package struct Setting: Sendable {
 
     /// What follows the name of a setting that `hasComment`. The value is left out, because it may be a URL with a password.
     package static let commentRemedy = "has a comment in its value; move the comment to a line of its own"
+
+    /// Whether a prefix has a placeholder that a shell or a template should have replaced: `${name}`, `$(name)`, `$NAME` or `{{ name }}`.
+    /// Any other setting that decides which lock is acquired fails to parse or to connect with such a value.
+    ///
+    /// Single quotes around the whole value make it literal. Double quotes don't, because Docker keeps those of an environment file.
+    package static func hasPlaceholder(_ text: String, key: String) -> Bool {
+        guard key == "prefix", text.contains("$") || text.contains("{{"), text.wholeMatch(of: /\s*'.*'\s*/) == nil else { return false }
+        return text.contains(/\$\{.+\}|\$\(.+\)|\{\{.+\}\}|\$[A-Z][A-Z0-9_]*(?![A-Za-z0-9_])/)
+    }
 
     /// The names of the TLS options that apply to all nodes, which are nested under the key `tls`.
     package static let tlsNames = ["ca", "cert", "key", "server-name", "min-version"]
