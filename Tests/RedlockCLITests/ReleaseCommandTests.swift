@@ -147,6 +147,27 @@ extension EndToEnd {
             }
         }
 
+        @Test func `a forced release spares data that never expires, which only its value releases`() async throws {
+            try await withRedisFleet(3) { fleet in
+                let program = Program(trusting: fleet.urls)
+                // The last value is a checksum, or a lock of redis-py.
+                for value in ["", #"{"total": 120}"#, Self.token] {
+                    try await fleet[0].perform("SET", "x", value)
+                    let refused = try await program("release", "x", "--force", "--yes")
+                    #expect(refused.status == 75 && refused.text.contains("set a key prefix"), "\(refused)")
+                    try await put("\(Self.token) nightly@web-3:4711", on: Array(fleet.servers.dropFirst()))
+                    let forced = try await program("release", "x", "--force", "--yes", "--json")
+                    #expect(forced.status == 0 && forced["nodes.outcome"] == ["held", "released", "released"], "\(forced)")
+                }
+                #expect(try await program("release", "x", "--token", Self.token).status == 0)
+                try await expectFree(fleet)
+                // Somebody has removed the TTL of one of our locks.
+                try await fleet[0].perform("SET", "x", "\(Self.token) nightly@web-3:4711")
+                #expect(try await program("release", "x", "--force", "--yes").status == 0)
+                try await expectFree(fleet)
+            }
+        }
+
         @Test("a forced release reports keys of another type, and dead and paused nodes")
         func trouble() async throws {
             try await withRedisFleet { fleet in

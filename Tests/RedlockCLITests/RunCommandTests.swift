@@ -154,13 +154,14 @@ extension EndToEnd {
                 let waited = try await run("free", "x", "-w", "2.5")
                 #expect(waited.status == 75)
                 #expect(waited.errors == "redlock: the lock on x is held by nightly@web-3:4711; --wait 2.5s has timed out\n")
-                #expect(
-                    try await run("endless", "-n").errors.hasSuffix("never expires, so another program wrote it, and may still use it\n"))
+                let remedy = "lock another name, or set a key prefix in all clients\n"
+                let endless = try await run("endless", "-n")
+                #expect(endless.errors.hasSuffix("never expires, so another program wrote it, and may still use it; \(remedy)"))
                 #expect(try await run("hash", "-n").errors.contains("a key of another type"))
                 // The key may be another library's lock, so nobody must be advised to delete it.
                 let foreign = try await run("endless", "-nq")
                 #expect(foreign.status == 75 && foreign.errors.contains("is the key of another program"), "\(foreign)")
-                #expect(foreign.errors.hasSuffix("that program may still use it, so lock another name\n"), "\(foreign)")
+                #expect(foreign.errors.hasSuffix("that program may still use it, so \(remedy)"), "\(foreign)")
 
                 var named = program
                 named.variables["REDLOCK_HOLDER_NAME"] = "patient"

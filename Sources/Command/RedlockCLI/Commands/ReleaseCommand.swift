@@ -24,6 +24,9 @@ struct ReleaseCommand: AsyncParsableCommand {
             --force also ends a cooldown left by --at-least or --once-per, so that a job can run again. With --once-per, that includes \
             a job that is skipped because its record says that it has completed.
 
+            --force leaves another program's key alone if that key never expires, because it may be an application's data. If it is a lock \
+            without a timeout, pass its value as the token.
+
             --token releases the lock only if it is held with that lock token. Use it for locks from scripts and other Redlock libraries, \
             which know their tokens. This library and redlock run never reveal their tokens. Set REDLOCK_TOKEN, or use '--token -' to read \
             the token from standard input. Avoid --token TOKEN, because other users of this machine can see the command line.
@@ -53,10 +56,10 @@ struct ReleaseCommand: AsyncParsableCommand {
               69  the lock may still be stored on nodes that failed, or its job's record
                   could not be changed
               74  the output could not be written
-              75  the lock was not released, because another client holds it or you didn't
-                  confirm. Also used if RESOURCE is free, but you may have meant a lock
-                  that is named like a permit (RESOURCE#N), is displayed as RESOURCE, or
-                  matches RESOURCE as a pattern with *
+              75  the lock was not released, because another client holds it, its key may
+                  be data, or you didn't confirm. Also used if RESOURCE is free, but you
+                  may have meant a lock that is named like a permit (RESOURCE#N), is
+                  displayed as RESOURCE, or matches RESOURCE as a pattern with *
             """)
 
     @Argument(help: ArgumentHelp("The lock to release.", valueName: "resource"))
@@ -175,7 +178,12 @@ struct ReleaseCommand: AsyncParsableCommand {
             report.refuse(because: "this is \(lock.summary), whose clients hold nothing")
             return report
         }
-        if !yes, lock.hasValue, !confirm(lock, deployment) {
+        let hasLock = lock.snapshots.contains { $0.token != nil && !$0.mayBeData }
+        if lock.hasValue, !hasLock {
+            let outcomes = lock.snapshots.map { LockRemoval.Outcome(snapshot: $0) }
+            return ReleaseReport(resource, key, deployment.nodes, RemovalVerdict(outcomes, anyHolder: true), outcomes)
+        }
+        if !yes, hasLock, !confirm(lock, deployment) {
             StandardError.log("the name does not match; nothing was released")
             return ReleaseReport(resource, key, deployment.nodes, .unconfirmed, lock.snapshots.map { .init(snapshot: $0) })
         }

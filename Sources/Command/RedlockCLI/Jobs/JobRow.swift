@@ -177,7 +177,7 @@ struct JobRow: Encodable, Sendable {
             let holders = snapshot.lock.holders.map { Escaping.holderInFull($0.value) }.joined(separator: ", ")
             return ("is overdue: another client holds its lock", "if that client hangs, terminate it: \(holders)")
         }
-        if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job") }
+        if lock.isForeign { return ("is overdue: another program's key has the name of its lock", "rename the job, or set a key prefix") }
         if let outage = snapshot.outage { return ("is overdue: too few nodes grant locks", outage) }
         let check =
             snapshot.record?.cron == nil

@@ -208,7 +208,8 @@ extension LockReading {
             guard let writer = waiters.first(where: { !$0.wantsToRead }) else { return nil }
             return "\(shared), and accepts no new reader while \(writer.name.map(Escaping.name) ?? "another client") waits to write"
         // In these states no client will release the lock, or the holder is unknown, so show the full verdict.
-        case .held, .split(.jobRecord), .split(.otherType), .unknown, .quarantined: return "the lock on \(name) is \(summary)"
+        case .held, .split(.otherType): return "the lock on \(name) is \(summary); \(LockVerdict.foreignKeyRemedy)"
+        case .split(.jobRecord), .unknown, .quarantined: return "the lock on \(name) is \(summary)"
         case .free, .split: return nil
         }
     }

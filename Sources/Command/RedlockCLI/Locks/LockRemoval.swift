@@ -29,7 +29,7 @@ enum LockRemoval {
     }
 
     /// Force-releases a lock: deletes on each node the value that the operator was shown, unless it has changed
-    /// since.
+    /// since, or may be an application's data.
     ///
     /// The script also stores a marker that keeps the holder from restoring the lock, and raises the fencing counters
     /// to at least `fence`, if that is given.
@@ -41,12 +41,14 @@ enum LockRemoval {
         let before = lock.snapshots
         // The marker names the most common value on every node, including nodes that have lost the key. A holder needs it
         // most. That of a cooldown only keeps `redlock jobs --import` from bringing it back.
-        let holders = before.filter { $0.state.cooldown == nil }.compactMap(\.token)
-        let holder = LockTally.mostCommon(holders.isEmpty ? before.compactMap(\.token) : holders)?.value ?? []
+        let locks = before.filter { !$0.mayBeData }
+        let holders = locks.filter { $0.state.cooldown == nil }.compactMap(\.token)
+        let holder = LockTally.mostCommon(holders.isEmpty ? locks.compactMap(\.token) : holders)?.value ?? []
         // The marker must outlast the cooldown, or the lease, which ends within maxTTL once it cannot be extended.
         let cooldownLeftMs = holders.isEmpty ? before.compactMap(\.ttl).max()?.milliseconds : nil
         let markerTtlMs = (deployment.maxTTL * 2).wholeMilliseconds + (cooldownLeftMs ?? 0)
-        return await remove(key, deployment) { index, _ in
+        return await remove(key, deployment) { index, seen in
+            guard !seen.mayBeData else { return nil }
             let shownReaders = lock.readers.map(\.value) + (before[index].shares ?? []).map(\.value)
             return LockScripts.forceRelease(
                 key, seenValue: before[index].token, holderToken: holder, markerTtlMs: markerTtlMs, fence: fence,
@@ -55,15 +57,16 @@ enum LockRemoval {
     }
 
     /// Tries to delete a lock on every node: reads the lock, sends the deletion command that `command` builds from
-    /// what was read, and, if nothing was deleted, reads the lock again to report what remains.
+    /// what was read, if any, and, if nothing was deleted, reads the lock again to report what remains.
     private static func remove(
-        _ key: LockKey, _ deployment: Deployment, _ command: @escaping @Sendable (Int, LockSnapshot) -> [[UInt8]]
+        _ key: LockKey, _ deployment: Deployment, _ command: @escaping @Sendable (Int, LockSnapshot) -> [[UInt8]]?
     ) async -> [Outcome] {
         // The deletion needs scripts, even if the clients are configured not to use them.
         let connections = NodeConnections(deployment, usesScripts: true)
         let responses = await connections.query { node, _ throws(NodeFault) -> Outcome in
             let seen = try await LockSnapshot.read([key.name].asBytes, .everything, from: node)[0]
-            switch try await node.replies(to: [command(node.id.index, seen)])[0] {
+            guard let deletion = command(node.id.index, seen) else { return Outcome(snapshot: seen) }
+            switch try await node.replies(to: [deletion])[0] {
             case .integer(1): return Outcome(snapshot: seen, isReleased: true)
             case .error(let text): throw NodeFault(errorReply: text, of: node.spelling)
             default:

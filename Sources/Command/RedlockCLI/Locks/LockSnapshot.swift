@@ -49,6 +49,13 @@ struct LockSnapshot: Sendable, Hashable {
 
     /// Whether another program has stored a key of another Redis type under the lock's name.
     var isForeign: Bool { if case .wrongType = state { state != .jobRecord } else { false } }
+
+    /// Whether the key may be an application's data, which a forced release must not delete: it never expires, and nothing in its value
+    /// shows that it is ours. A bare token shows nothing, because a checksum has the same form.
+    var mayBeData: Bool {
+        guard case .held(let value, nil) = state else { return false }
+        return !isShared && state.cooldown == nil && LockValue(value).name == nil
+    }
 }
 
 extension [LockSnapshot] {

@@ -100,6 +100,8 @@ enum LockVerdict: Sendable, Hashable {
         }
     }
 
+    static let foreignKeyRemedy = "lock another name, or set a key prefix in all clients"
+
     /// Whether a wrong clock has made the lock's cooldown too long.
     var hasOverlongCooldown: Bool {
         guard let cooldown, case .held(_, _, let left?) = self else { return false }

@@ -56,12 +56,18 @@ extension RemovalVerdict {
                 sentence =
                     "not released: the run at \(cooldown.grantedAtText) left a cooldown on \(NodeShare(other.count, of: count)); "
                     + "nobody holds it, and --force ends it"
+            } else if outcomes.contains(where: { $0.snapshot.mayBeData && $0.snapshot.token == other.value }) {
+                sentence =
+                    "not released: the key never expires, so it may be another program's data, and is deleted only if --token is its value; "
+                    + LockVerdict.foreignKeyRemedy
             } else {
                 sentence = "not released: held by \(Escaping.holderInFull(other.value)), which was not changed"
             }
         } else if let foreign, !releasedOwnValue {
             name = .notReleased
-            sentence = "not released: the key is a \(foreign), so it is not a lock; it may be another program's data, so lock another name"
+            sentence =
+                "not released: the key is a \(foreign), so it is not a lock, and may be another program's data; "
+                + LockVerdict.foreignKeyRemedy
         } else if unavailable >= quorum {
             name = .unknown
             let nodes = NodeShare(unavailable, of: count)

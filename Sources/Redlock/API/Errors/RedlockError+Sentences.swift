@@ -47,7 +47,10 @@ extension ErrorWording {
     /// The message for a lock whose key belongs to another program.
     static var foreignKey: ErrorWording {
         let wording: ErrorWording =
-            "\(.lockName) is the key of another program: it never expires, or is no text; that program may still use it, so lock another name"
+            """
+            \(.lockName) is the key of another program: it never expires, or is no text; that program may still use it, \
+            so lock another name, or set a key prefix in all clients
+            """
         return wording.blaming(.foreignKey)
     }
 }
