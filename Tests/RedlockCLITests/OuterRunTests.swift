@@ -54,6 +54,12 @@ struct OuterRunTests {
         try await expect([("\(Self.outer) \(option) -- sh -c 'export -p >saved'; . ./saved; \(daemon)", "x")])
     }
 
+    @Test func `a daemon does not lose the prefix of the host's file on that file's server`() async throws {
+        let host = #"echo 'prefix: host' >host.yaml; REDLOCK_CONFIG=host.yaml $R run deploy -- sh -c 'export -p >saved'; . ./saved"#
+        let daemon = #"echo "nodes: ['$SERVER']" >own.yaml; $R run x --config own.yaml -- true; echo $?"#
+        try await expect([("\(host); SERVER=$A; \(daemon)", "64"), ("\(host); SERVER=$B; \(daemon)", "0")])
+    }
+
     @Test func `a run's state is known only where its pid means the same`() {
         #expect(RunProcess().readState() == .running)
         #expect(RunProcess(start: 1).readState() == .ended)

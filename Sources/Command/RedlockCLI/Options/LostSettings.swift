@@ -39,8 +39,10 @@ enum LostSettings {
     /// Describes the defaults that this run would use on the servers of an outer run that has other values. Only the user knows
     /// whether the command belongs with that run, or with direct calls of itself.
     private static func differenceFromOuterRun(_ removed: RemovedVariables, in settings: Settings) -> String? {
-        let keys = unsetKeys(in: settings).filter(removed.contains(keyOfRun:))
-        guard !keys.isEmpty, settings.outer?.state != .ended else { return nil }
+        // The file of REDLOCK_CONFIG has other clients, which remain when the run has ended.
+        let hasEnded = settings.outer?.state == .ended
+        let keys = unsetKeys(in: settings).filter { removed.contains(keyOfRun: $0) && (!hasEnded || removed.contains(fileKey: $0)) }
+        guard !keys.isEmpty else { return nil }
         guard settings.nodes != nil else {
             return "this command has no nodes; if it also runs on its own, give it --node or --config; "
                 + "otherwise, --pass-nodes on the outer `redlock run` gives it that run's nodes and \(keys.joined(separator: ", "))"
