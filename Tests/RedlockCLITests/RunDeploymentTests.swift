@@ -19,17 +19,17 @@ extension EndToEnd {
             }
         }
 
-        /// Waits for the end of the run, and returns whether the process in the file `left` has outlived it.
-        private func leavesProgram(_ run: SupervisedRun) async throws -> Bool {
+        /// Waits for the end of the run, and checks whether the process in the file `left` has outlived it.
+        private func expectEnd(of run: SupervisedRun, leavingProgram: Bool) async throws {
             let left = try await run.pid(in: "left")
             try #require(await run.process.waitUntilGone(seconds: 60), "\(run["output"])")
-            return try ProcessTable.alive(among: [left]) == [left]
+            #expect(try ProcessTable.alive(among: [left]).contains(left) == leavingProgram)
         }
 
         @Test(arguments: ["-o", "--close"])
         func `with --close, the lock is released and the server lives on`(flag: String) async throws {
             try await running("sh server & exit 3", line: "exec ./redlock run x \(flag) -- sh job") { run, redis in
-                #expect(try await leavesProgram(run))
+                try await expectEnd(of: run, leavingProgram: true)
                 #expect(run.process.exitCode == 3)
                 #expect(try await redis.cli("EXISTS", "x") == "0")
             }
@@ -39,23 +39,26 @@ extension EndToEnd {
         func `with --close, a signal or a lost lock still terminates the server`(ending: String) async throws {
             let line = "NODE=$REDLOCK_NODES exec ./redlock run x --ttl 5s --close -- sh job"
             try await running("sh server & \(Self.untilLeft); \(ending)", line: line) { run, _ in
-                #expect(try await !leavesProgram(run))
+                try await expectEnd(of: run, leavingProgram: false)
             }
         }
 
-        /// Each program is a copy of bash, so that it has the name and the arguments of the real one.
+        /// git and ssh are copies of bash.
         @Test(arguments: [
-            ("./git credential-cache--daemon socket", false), ("./git fetch credential-cache--daemon", true),
-            ("true | ./ssh jump -W '[db]:22'", false), ("./ssh jump -W '[db]:22' <job", true), ("true | ./ssh jump ping -W 5", true),
+            ("./git credential-cache--daemon socket &", false), ("./git fetch credential-cache--daemon &", true),
+            ("coproc sh server; setsid -f ./ssh idle <&${COPROC[0]} >&${COPROC[1]}", false),
+            ("coproc sh server; setsid -f bash idle <&${COPROC[0]} >&${COPROC[1]}", true),
+            ("coproc sh server 3<&0 </dev/null; setsid -f ./ssh idle <&${COPROC[0]} >&${COPROC[1]}", true),
+            ("setsid -f ./ssh idle | sh server &", true), ("echo data | ./ssh server -W db:22 &", true),
         ])
-        func `the helpers of git and ssh are not waited for, but their work is`(program: String, isWork: Bool) async throws {
+        func `the helpers of git and ssh are not waited for, but their work is`(start: String, isWork: Bool) async throws {
             let job = """
-                cp "$BASH" git; cp "$BASH" ssh; for script in credential-cache--daemon fetch jump; do cp server $script; done
-                \(program) &
+                cp "$BASH" git; cp "$BASH" ssh; cp server credential-cache--daemon; cp server fetch; sed s/left/idling/ server >idle
+                \(start)
                 \(Self.untilLeft)
                 """
             try await running(job, line: "exec ./redlock run x -- bash job") { run, _ in
-                guard isWork else { return #expect(try await leavesProgram(run)) }
+                guard isWork else { return try await expectEnd(of: run, leavingProgram: true) }
                 try await eventually("the line") { run["output"].contains { $0.contains("add --close") } }
                 #expect(run.process.isRunning)
             }
@@ -68,9 +71,9 @@ extension EndToEnd {
         func `a script that dies of SIGPIPE leaves its daemons, but not its steps`(start: String, isDaemon: Bool) async throws {
             let line = "./redlock run x -- env --default-signal sh job | true; exit ${PIPESTATUS[0]}"
             try await running("\(start); while echo started; do :; done", line: line) { run, _ in
-                #expect(try await leavesProgram(run) == isDaemon)
+                try await expectEnd(of: run, leavingProgram: isDaemon)
                 #expect(run.process.exitCode == 128 + SIGPIPE)
-                #expect(run["output"].contains { $0.contains("terminating the programs") } != isDaemon)
+                #expect(run["output"].contains { $0.contains("its output was closed") } != isDaemon)
             }
         }
     }

@@ -138,8 +138,21 @@ bool child_has_nohup_variable(pid_t process);
 /// Fills a buffer with the start of a process's arguments, each with a terminating zero, and returns their length.
 size_t child_read_arguments(pid_t process, char *buffer, size_t size);
 
-/// Whether the standard input of a process is a pipe.
-bool child_reads_pipe(pid_t process);
+/// One end of a pipe that a process has open.
+struct child_pipe {
+    int descriptor;
+    ino_t inode;
+    bool is_writing;
+};
+
+/// The caller frees `ends`.
+struct child_pipes {
+    struct child_pipe *ends;
+    int count;
+};
+
+/// Finds none on macOS, and for another user's process.
+struct child_pipes child_read_pipes(pid_t process);
 
 // MARK: descendants.c
 
@@ -162,12 +175,6 @@ struct child_table child_read_descendants(pid_t other);
 
 bool child_contains(const pid_t *processes, int count, pid_t process);
 
-/// Whether a program with this name may be an idle helper, so that its arguments are worth reading.
-bool child_may_be_idle_helper(const char *name);
-
-/// - Parameter arguments: as from `child_read_arguments`.
-bool child_is_idle_helper(const char *name, const char *arguments, size_t length, bool reads_pipe);
-
 /// What is known and concluded about one row of a table.
 struct verdict {
     /// Whether the process itself was work when the run began to end, and whether its session had work then.
@@ -186,5 +193,10 @@ void child_mark_descendants(const struct child_run *run, struct child_table tabl
 ///
 /// - Parameter sessions: room for as many sessions as the table has rows, and one more.
 void child_mark_work(const struct child_run *run, struct child_table table, struct verdict *verdicts, pid_t *sessions);
+
+// MARK: idle_helpers.c
+
+/// Sets `is_idle_helper`, after `is_descendant`.
+void child_mark_idle_helpers(const struct child_run *run, struct child_table table, struct verdict *verdicts);
 
 #endif

@@ -141,11 +141,26 @@ size_t child_read_arguments(pid_t process, char *buffer, size_t size) {
     return (size_t)length;
 }
 
-bool child_reads_pipe(pid_t process) {
+struct child_pipes child_read_pipes(pid_t process) {
+    struct child_pipes pipes = {0};
     char path[32];
-    snprintf(path, sizeof path, "/proc/%d/fd/0", process);
-    struct stat input;
-    return stat(path, &input) == 0 && S_ISFIFO(input.st_mode);
+    snprintf(path, sizeof path, "/proc/%d/fd", process);
+    DIR *folder = opendir(path);
+    if (!folder) return pipes;
+    for (struct dirent *entry; (entry = readdir(folder));) {
+        struct stat file, link;
+        char target[8] = "";
+        // Only the link is read at first, because the file may be on a file system that hangs.
+        if (readlinkat(dirfd(folder), entry->d_name, target, 5) != 5 || strcmp(target, "pipe:") != 0) continue;
+        // The link's permissions show how the descriptor was opened.
+        if (fstatat(dirfd(folder), entry->d_name, &link, AT_SYMLINK_NOFOLLOW) || fstatat(dirfd(folder), entry->d_name, &file, 0)) continue;
+        struct child_pipe *larger = child_make_room(pipes.ends, pipes.count, sizeof *larger);
+        if (!larger) break;
+        pipes.ends = larger;
+        pipes.ends[pipes.count++] = (struct child_pipe){atoi(entry->d_name), file.st_ino, link.st_mode & S_IWUSR};
+    }
+    closedir(folder);
+    return pipes;
 }
 
 /// Fills a zeroed buffer with the path of a process's executable, and returns false if that is unknown.
@@ -229,10 +244,9 @@ size_t child_read_arguments(pid_t process, char *buffer, size_t size) {
     return length;
 }
 
-bool child_reads_pipe(pid_t process) {
-    struct proc_fdinfo first;
-    bool has_first = proc_pidinfo(process, PROC_PIDLISTFDS, 0, &first, sizeof first) == sizeof first;
-    return has_first && first.proc_fd == 0 && first.proc_fdtype == PROX_FDTYPE_PIPE;
+struct child_pipes child_read_pipes(pid_t process) {
+    (void)process;
+    return (struct child_pipes){0};
 }
 
 static bool read_program(pid_t process, char *path, unsigned size) { return proc_pidpath(process, path, size) > 0; }

@@ -34,13 +34,6 @@ static bool ignores_hang_up(struct child_run *run, const struct child_process *r
     return (row->ignored >> (SIGHUP - 1) & 1) && !run->inherits_ignored_hang_up;
 }
 
-static bool is_idle_helper(const struct child_process *row) {
-    if (!child_may_be_idle_helper(row->name)) return false;
-    char arguments[4096];
-    size_t length = child_read_arguments(row->pid, arguments, sizeof arguments);
-    return child_is_idle_helper(row->name, arguments, length, child_reads_pipe(row->pid));
-}
-
 static bool has_claim(struct child_run *run, pid_t process) { return process > 0 && run->claims[process].generation == run->generation; }
 
 static bool is_claimed(struct child_run *run, const struct child_process *row) {
@@ -85,8 +78,8 @@ static void judge(struct child_run *run, struct reading reading, struct child_ta
         verdict->is_fresh_orphan = is_distrusted && run->sightings[row->pid] < SETTLED;
         if (!spares_nohup(run)) continue;
         verdict->is_under_nohup = ignores_hang_up(run, row) || child_has_nohup_variable(row->pid);
-        verdict->is_idle_helper = is_idle_helper(row);
     }
+    if (spares_nohup(run)) child_mark_idle_helpers(run, table, verdicts);
     child_mark_work(run, table, verdicts, sessions);
 }
 

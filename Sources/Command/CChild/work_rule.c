@@ -14,43 +14,12 @@
 // The signs of nohup are an ignored SIGHUP, and on Linux the variable that bash and zsh set. Without that variable, a program stays work if
 // it installs a handler for SIGHUP, or if the command or the caller of `redlock` ignores SIGHUP too.
 //
-// *Idle helpers* are spared whenever programs under nohup are. They stay for minutes without leaving the session, and do no work of their
-// own: git's credential cache, and the `ssh -W` through which a shared connection (ControlPersist) reaches its host (ProxyJump).
+// The idle helpers of git and ssh (see idle_helpers.c) are spared whenever programs under nohup are.
 #include "internal.h"
-
-#include <string.h>
 
 bool child_contains(const pid_t *processes, int count, pid_t process) {
     for (int index = 0; index < count; index++) {
         if (processes[index] == process) return true;
-    }
-    return false;
-}
-
-static bool is_ssh(const char *name) { return strcmp(name, "ssh") == 0; }
-
-/// Before git 2.29, the cache was a program of its own.
-static bool is_git(const char *name) { return strcmp(name, "git") == 0 || strncmp(name, "git-credential-", 15) == 0; }
-
-bool child_may_be_idle_helper(const char *name) { return is_ssh(name) || is_git(name); }
-
-static bool has_suffix(const char *text, const char *suffix) {
-    return strlen(text) >= strlen(suffix) && strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
-}
-
-static bool is_host_and_port(const char *text) {
-    const char *colon = strrchr(text, ':');
-    return colon && colon[1] != 0 && colon[1 + strspn(colon + 1, "0123456789")] == 0;
-}
-
-bool child_is_idle_helper(const char *name, const char *arguments, size_t length, bool reads_pipe) {
-    const char *previous = "";
-    int position = 0;
-    for (const char *word = arguments; word < arguments + length; word += strlen(word) + 1, position++) {
-        if (is_git(name) && position <= 1 && has_suffix(word, "credential-cache--daemon")) return true;
-        // `ssh -W HOST:PORT <file` does work. With a pipe, that is the program at its other end. `ssh HOST ping -W 5` has no port.
-        if (is_ssh(name) && reads_pipe && strcmp(previous, "-W") == 0 && is_host_and_port(word)) return true;
-        previous = word;
     }
     return false;
 }

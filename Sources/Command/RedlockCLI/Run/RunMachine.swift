@@ -88,6 +88,9 @@ struct RunMachine: Hashable {
         return hasCommandExited
     }
 
+    /// Whether the work is being ended because the command has died of SIGPIPE.
+    var hasBrokenPipe: Bool { if case .ending(.signal(SIGPIPE)?, _) = state { true } else { false } }
+
     /// Whether the command has exited by itself, and the run is waiting for the rest of its work.
     var awaitsBackgroundWork: Bool { if case .running = state { ownOutcome != nil } else { false } }
 

@@ -339,8 +339,9 @@ final class RunSession: @unchecked Sendable {
     func announceLeftovers() {
         guard !hasAnnouncedLeftovers else { return }
         hasAnnouncedLeftovers = true
+        let cause = machine.hasBrokenPipe ? "its output was closed (SIGPIPE)" : "it has exited after a signal or Ctrl-C"
         RunMessages.log(
-            "terminating the programs that the command has left, because it has exited after a signal or Ctrl-C; "
+            "terminating the programs that the command has left, because \(cause); "
                 + "start a program with setsid -f if it must outlive the lock on \(request.name)")
     }
 
