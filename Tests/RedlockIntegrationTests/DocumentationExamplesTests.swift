@@ -184,7 +184,7 @@ import Configuration
         withExtendedLifetime(fleet) {}
     }
 
-    /// Keeps the leases that it gets, so that no deallocation makes up for a release that an example has skipped.
+    /// Keeps the leases that it gets, so that a lease that an example has not released goes on renewing.
     private final class LeaseKeeper {
         let client: Redlock
         private(set) var leases: [Lease] = []

@@ -6,8 +6,9 @@ extension Redlock {
     /// Your claim on a lock, which is valid for a limited time.
     ///
     /// `withLock` passes a lease to your closure, and releases it afterward. If you get a lease from `acquire` or
-    /// `tryAcquire`, you must call ``release()`` yourself. If a lease is deallocated while it is held, the client
-    /// releases it in the background and logs a warning. You can use a lease from multiple tasks.
+    /// `tryAcquire`, you must call ``release()`` yourself. If you discard a lease without releasing it, the client
+    /// stops renewing it and logs a warning. The lock then stays held until its TTL expires, or until
+    /// ``LeaseOptions/atLeast`` has passed if that is later. You can use a lease from multiple tasks.
     ///
     /// **Guaranteed:** while ``isValid`` is true, no other client holds the lock, unless all holders are in shared
     /// mode. <doc:Guarantees> lists the assumptions that this depends on.
@@ -61,7 +62,7 @@ extension Redlock {
 
         deinit {
             endHoldSpan()
-            // Each part releases its own lock when it is deallocated.
+            // Each part ends its own lease when it is deallocated.
             guard parts.isEmpty else { return }
             switch record.phase {
             case .held, .mustStop:

@@ -13,7 +13,7 @@ enum CoordinatorRequest {
     /// Releases a lease. `isUnused` means that no work ran under it, so the lock is freed at once, despite the
     /// minimum hold time `atLeast`.
     case release(LeaseRecord, isUnused: Bool, SuspendedCall<Void>?)
-    /// Releases a lease whose `Lease` object was deallocated without a release, and logs a warning.
+    /// Ends a lease whose `Lease` object was deallocated without a release, and logs a warning.
     case drop(LeaseRecord)
     /// Resumes the caller once all earlier requests have been written to the nodes. Paced ones count only with `isPaced`.
     case whenWritten(isPaced: Bool, SuspendedCall<Void>)

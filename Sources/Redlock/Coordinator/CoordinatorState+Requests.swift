@@ -51,13 +51,7 @@ extension CoordinatorState {
             if isUnused, record.isOpen { record.loopState.isUnused = true }
             release(record, call, at: now)
         case .drop(let record):
-            guard record.isOpen else { return }
-            if record.claimReport(of: .drop) {
-                logger.log(
-                    .warning, "a lease was dropped without a release, so it is released now; to keep the lock held, use `atLeast`",
-                    resource: record.resource)
-            }
-            release(record, nil, at: now)
+            drop(record, at: now)
         case .whenWritten(_, let call):
             // The next task of the event loop runs after this tick's flush.
             eventLoop.execute { call.resume() }
@@ -148,5 +142,24 @@ extension CoordinatorState {
         record.markReleased(at: now)
         record.notifyObservers(of: nil)
         step(record, .releaseRequested, at: now)
+    }
+
+    /// Ends a lease whose `Lease` object is gone. Its work may go on, as after `guard try await tryAcquire(name) != nil`, so
+    /// the lock stays taken for the rest of the validity.
+    private mutating func drop(_ record: LeaseRecord, at now: Instant) {
+        guard record.isOpen else { return }
+        if record.claimReport(of: .drop) {
+            logger.log(
+                .warning,
+                "a lease was dropped without a release, so its lock is left to expire; release it, and use `atLeast` to keep the lock held",
+                resource: record.resource)
+        }
+        // No caller has seen a provisional lease, and a cooldown that outlasts the validity keeps others out as well as the keys.
+        if record.loopState.isProvisional || record.cooldown?.lasts(until: record.validUntil) == true {
+            return release(record, nil, at: now)
+        }
+        record.end(.lost)
+        record.notifyObservers(of: nil)
+        step(record, .dropped, at: now)
     }
 }

@@ -52,6 +52,8 @@ final class PlannedCooldown: Sendable {
 
     func arm() { state.withLock { $0.isArmed = true } }
 
+    func lasts(until instant: Instant) -> Bool { state.withLock { $0.remaining(at: instant) > .zero } }
+
     func recordStored(on node: NodeID) { state.withLock { $0.storedOn.insert(node) } }
 
     /// Whether the cooldown should still keep the lock taken, but fewer nodes than a quorum have confirmed it.

@@ -25,6 +25,8 @@ package enum LeaseEvent: Hashable, Sendable {
     case raiseRequested(fence: UInt64)
     /// The holder releases the lock.
     case releaseRequested
+    /// The holder has dropped the lease without releasing it, and may still be at work.
+    case dropped
     /// The caller has stopped waiting for the lock.
     case cancelled
     /// The client is shutting down, so it waits for no lock and extends no lease any more.

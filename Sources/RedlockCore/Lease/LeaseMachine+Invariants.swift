@@ -50,6 +50,7 @@ extension LeaseMachine {
     /// Checks that a lease that abandons a token also releases it. Otherwise, its keys would block others until their ttl ends.
     private func checkRolledBack(before old: Summary, after new: Summary, of event: LeaseEvent, newEffects: ArraySlice<LeaseEffect>) {
         guard [.ended, .probingHolders, .backingOff, .queuedLocally].contains(new.kind) else { return }
+        if case .dropped = event { return }
         var mayHold = old.mayHold
         // A node that has just refused the attempt stores nothing of ours, unless it has put the token into its wait queue.
         if old.kind != .queuedAtNodes, case .voted(let node, .refused, _) = event { mayHold.remove(node) }

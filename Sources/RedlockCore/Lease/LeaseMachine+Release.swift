@@ -18,6 +18,11 @@ extension LeaseMachine {
         }
     }
 
+    /// Ends a held lease and leaves its keys to expire, as a crash does. They are all that protects the holder's work.
+    mutating func drop() {
+        if case .held = state { state = .ended(.lost) }
+    }
+
     /// Deletes a lease's key on every node that may store it. Harmless after expiry, because nodes compare the token.
     func releaseKeys(of holding: Holding, _ step: inout Step) {
         let deadline = releaseDeadline(ttl: holding.longestTTL, at: step.now)

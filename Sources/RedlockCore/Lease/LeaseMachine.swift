@@ -105,6 +105,7 @@ package struct LeaseMachine: Hashable, Sendable {
         case .extensionRequested(let ttl): requestExtension(to: ttl, &step)
         case .raiseRequested(let fence): requestRaise(to: fence, &step)
         case .releaseRequested: release(&step)
+        case .dropped: drop()
         case .cancelled: cancel(&step)
         case .shutDown: shutDown(&step)
         }

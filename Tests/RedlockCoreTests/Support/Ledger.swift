@@ -70,7 +70,7 @@ final class Ledger {
         case .cancelled, .shutDown:
             // Cancelled before it began: that is answered too.
             if whileIdle { started += 1 }
-        case .releaseRequested, .nodeReturned: break
+        case .releaseRequested, .dropped, .nodeReturned: break
         }
     }
 

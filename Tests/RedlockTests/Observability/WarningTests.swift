@@ -141,13 +141,13 @@ struct WarningTests {
         }
     }
 
-    @Test("a lease that is dropped without a release is released, and the warning names it")
+    @Test("a lease that is dropped without a release keeps its lock, and the warning names it")
     func dropped() async throws {
         try await inEachOrder { fleet in
             let log = RecordedLog()
             let redlock = try Redlock(configuration: fleet.configuration, logger: log.logger)
             _ = try await redlock.acquire("report", ttl: .seconds(60), options: .manual)
-            #expect(await fleet.nodes(holding: "report") == 0)
+            #expect(await fleet.nodes(holding: "report") >= 2)
             #expect(log.lines.contains { $0.contains("dropped without a release") && $0.contains("report") && $0.contains("atLeast") })
             await redlock.shutdown()
         }

@@ -112,6 +112,8 @@ import Testing
                 let call = TimedCall(in: fleet) { try await pool.acquire().lease }
                 await fleet.advance(by: .seconds(1))
                 #expect(call.outcome == .granted && call.duration == .milliseconds(10) * roundTrips)
+                Task { await call.lease?.release() }
+                await fleet.advance(by: .seconds(1))
             }
         }
     }
