@@ -368,6 +368,26 @@ import Testing
         }
     }
 
+    @Test(arguments: ["+@all", "+info +@scripting +get +set"])
+    func `values and fences survive a restart although the default user has no permissions`(commands: String) async throws {
+        let users = ["user shop on >sesame ~* \(commands)"]
+        try await withRedisServer(.init(password: "s3cret", username: "admin", appendonly: true, extra: users)) { server in
+            let url = "redis://shop:sesame@127.0.0.1:\(server.port)"
+            let before = try await RedisFencingGuard(url)
+            try await before.set("once", to: "new", fencingToken: 34)
+            for value in ["old", "new"] { try await before.set("twice", to: value, fencingToken: 34) }
+            _ = try await before.get("read", fencingToken: 34)
+            try await before.set("read", to: "new", fencingToken: 34)
+            await server.kill()
+            try await server.restart(wiping: false)
+            let after = try await RedisFencingGuard(url)
+            for key in ["once", "twice", "read"] {
+                await #expect(throws: StaleFencingToken.self) { try await after.set(key, to: "stale", fencingToken: 33) }
+                #expect(try await after.get(key, fencingToken: 34) == "new")
+            }
+        }
+    }
+
     @Test func `a server that may evict the largest token is refused, and one that evicts only keys with a ttl is not`() async throws {
         try await withRedisServer { server in
             try await server.perform("CONFIG", "SET", "maxmemory", "100mb")

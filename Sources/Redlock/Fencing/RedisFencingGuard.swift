@@ -25,8 +25,8 @@ import RedlockNode
 /// The guard looks up the primary again after an error, and every 5 s while it is in use. If an access definitely
 /// didn't run, the guard retries it for 2 s. The guard never repeats an access whose outcome is unknown.
 ///
-/// A failover of the data store can lose fences, because Redis replicates asynchronously. A value and its fence are
-/// replicated in one transaction, so the new primary never has a later holder's value without that holder's token.
+/// A failover of the data store can lose fences, because Redis replicates asynchronously. A value is never
+/// replicated ahead of its fence, so the new primary never has a later holder's value without that holder's token.
 /// However, the new primary may be missing both. It then accepts writes from an earlier holder until a later holder
 /// uses the key again. In addition, an old primary that still responds can accept writes for up to 5 s plus the
 /// `failover=` value, and those writes are lost.
@@ -58,33 +58,38 @@ public final class RedisFencingGuard: Sendable {
     /// | `{}` | The fence is not a number. |
     /// | 1 | The key is a lock. |
     /// | 2 | The key to read is not a string. |
+    /// | 3 | The token is stored, and the value is not. The script must run again. |
+    ///
+    /// A run makes only one write. Redis saves several as a transaction, which many versions skip when they load the append-only
+    /// file if the default user has no permissions. A user that may not run `MSET` therefore needs two runs for its first write
+    /// with a token. The second run checks the token again.
     ///
     /// Data can have a lock's exact form, as an MD5 digest does. So the script *probes* such a key: it is a lock if it has
     /// readers beside it, or if it expires and has a fencing counter. The guard's user need not be allowed to probe, and
     /// a denied probe proves nothing. Without `PTTL`, a key with a counter is a lock only if its value is a cooldown, or if
     /// the counter has reached the caller's token, which shows that the caller or a successor has locked this very key.
     ///
-    /// Each denial would add to the server's `ACL LOG`, so `probe` first asks `acl_check_cmd`. Redis 6.2 lacks that function.
+    /// Each denial would add to the server's `ACL LOG`, so `attempt` first asks `acl_check_cmd`. Redis 6.2 lacks that function.
     private static let script = """
-        local function probe(command, key)
-            local _, isAllowed = pcall(redis.acl_check_cmd, command, key)
+        local function attempt(...)
+            local _, isAllowed = pcall(redis.acl_check_cmd, ...)
             if isAllowed == false then return nil end
-            local reply = redis.pcall(command, key)
-            if type(reply) == 'table' then return nil end
+            local reply = redis.pcall(...)
+            if type(reply) == 'table' and reply.err then return nil end
             return reply
         end
 
         local function isLock(value)
-            if value == 'redlock.shared' then return probe('EXISTS', '\(LockKey.readersPrefix)' .. KEYS[1]) == 1 end
+            if value == 'redlock.shared' then return attempt('EXISTS', '\(LockKey.readersPrefix)' .. KEYS[1]) == 1 end
             if type(value) ~= 'string' or #value > \(LockValue.byteLimit) then return false end
             local afterCooldown = string.match(value, '^redlock%.cooldown %d+ %d+(.*)')
             local suffix = afterCooldown or string.match(value, '^' .. string.rep('[0-9a-f]', \(LockToken.wireLength)) .. '(.*)')
             if not suffix then return false end
             if suffix ~= '' and not string.find(suffix, '^ %C+$') then return false end
 
-            local remainingMs = probe('PTTL', KEYS[1])
+            local remainingMs = attempt('PTTL', KEYS[1])
             if remainingMs == -1 then return false end
-            local counter = probe('GET', '\(LockKey.fencePrefix)' .. KEYS[1])
+            local counter = attempt('GET', '\(LockKey.fencePrefix)' .. KEYS[1])
             if not counter then return false end
             return remainingMs ~= nil or afterCooldown ~= nil or (tonumber(counter) or 0) >= tonumber(ARGV[1])
         end
@@ -96,8 +101,10 @@ public final class RedisFencingGuard: Sendable {
         end
         local value = redis.pcall('GET', KEYS[1])
         if isLock(value) then return 1 end
+        if ARGV[2] and token == largest then redis.call('SET', KEYS[1], ARGV[2]) return false end
+        if ARGV[2] and attempt('MSET', KEYS[2], token, KEYS[1], ARGV[2]) then return false end
         redis.call('SET', KEYS[2], token)
-        if ARGV[2] then redis.call('SET', KEYS[1], ARGV[2]) return false end
+        if ARGV[2] then return 3 end
         if type(value) == 'table' and string.find(value.err, 'WRONGTYPE', 1, true) then return 2 end
         return value
         """
@@ -218,7 +225,8 @@ public final class RedisFencingGuard: Sendable {
     private func run(_ script: String, _ key: String, fenceKey: String, token: UInt64, value: String?) async throws -> RESPValue {
         var command = ["EVAL", script, "2", key, fenceKey, "\(token)"]
         if let value { command.append(value) }
-        return try await storage.send(command, toOwnerOf: key, resource: key)
+        let reply = try await storage.send(command, toOwnerOf: key, resource: key)
+        return reply == .integer(3) ? try await storage.send(command, toOwnerOf: key, resource: key) : reply
     }
 
     /// Copies the key that stores the largest fencing token from its standalone name to its Cluster name, unless
@@ -253,6 +261,9 @@ public final class RedisFencingGuard: Sendable {
             throw RedlockError(
                 .invalidConfiguration, about: key,
                 "\(.lockName) on \(endpoint) is not a string, the only type that the guard reads; choose another key")
+        case .integer(3):
+            throw RedlockError(
+                .unreachable, about: key, "\(.lockName) was not written, because \(endpoint) has just lost its fence; try again")
         case .error(let text) where NodeFault.indicatesDenial(text):
             throw RedlockError(
                 .invalidConfiguration, about: key,
