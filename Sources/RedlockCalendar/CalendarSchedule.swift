@@ -13,9 +13,9 @@ public import Redlock
 /// becomes 03:30. If a time occurs twice, only the first occurrence counts.
 ///
 /// Schedules use the Gregorian calendar, and ignore the machine's locale and time zone. The rules of the schedule's time
-/// zone come from the machine's time zone data, in `/usr/share/zoneinfo` or the directory that `TZDIR` names. If the
-/// machine lacks that zone, as in a container without `tzdata`, the rules come from Foundation, and miss any change
-/// since the release of your Swift toolchain.
+/// zone come from the machine's time zone data, in `/usr/share/zoneinfo` or the directory that `TZDIR` names. A zone that
+/// is missing from that data makes the schedule invalid. If the machine has no such data at all, as in a container
+/// without `tzdata`, the rules come from Foundation, and miss any change since the release of your Swift toolchain.
 ///
 /// Creating a schedule never fails. If the schedule is invalid, `every` and ``period(containing:)`` throw an error.
 public struct CalendarSchedule: Hashable, Sendable {

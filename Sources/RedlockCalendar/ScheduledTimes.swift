@@ -35,12 +35,10 @@ struct ScheduledTimes: Sendable {
         else {
             throw invalid("the time of a schedule is \(Self.quoted(schedule.time)); write hours and minutes, from \"00:00\" to \"23:59\"")
         }
-        guard let zone = ZoneRules(named: schedule.timeZone) else {
-            throw invalid(
-                """
-                the time zone \(Self.quoted(schedule.timeZone)) is unknown; \
-                write "UTC", or a name from the IANA database with its region, such as "Europe/Berlin"
-                """)
+        do {
+            zone = try ZoneRules(named: schedule.timeZone)
+        } catch {
+            throw invalid("the time zone \(Self.quoted(schedule.timeZone)) \(error.explanation)")
         }
         if case .ofMonth(let day) = schedule.days, !(1...31).contains(day) {
             throw invalid("a schedule is for day \(day) of the month; write 1 to 31, where 31 is the last day of every month")
@@ -50,7 +48,6 @@ struct ScheduledTimes: Sendable {
         days = schedule.days
         self.hour = hour
         self.minute = minute
-        self.zone = zone
     }
 
     /// The period that contains `date`, which must be near `supportedDates`.

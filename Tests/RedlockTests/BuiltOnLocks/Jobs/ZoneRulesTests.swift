@@ -19,7 +19,7 @@ import Testing
         return bytes + [0] + Array("\n\(rule)\n".utf8)
     }
 
-    @Test func `the machine's data comes first, and Foundation stands in for a zone that is missing or damaged`() throws {
+    @Test func `the machine's data comes first, and Foundation stands in only for a damaged file or a machine without data`() throws {
         let directory = FileManager.default.temporaryDirectory.appending(path: "zones-\(UUID())")
         try FileManager.default.createDirectory(at: directory.appending(path: "Europe"), withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
@@ -29,10 +29,21 @@ import Testing
         try Data(permanent.dropLast(9)).write(to: directory.appending(path: "Europe/Rome"))
 
         let winters = [try date("2026-01-15T00:00:00Z"), try date("2027-01-15T00:00:00Z")]
-        func offsets(_ name: String) -> [TimeInterval]? { ZoneRules(named: name, in: directory.path).map { winters.map($0.offset) } }
-        #expect(offsets("Europe/Berlin") == [3_600, 7_200] && offsets("Europe/Newtown") == [3_600, 7_200])
-        #expect(offsets("Europe/Paris") == [3_600, 3_600] && offsets("Europe/Rome") == [3_600, 3_600])
-        #expect(offsets("Europe/Nowhere") == nil && offsets("Europe/../Europe/Berlin") == nil)
+        func offsets(_ name: String) throws -> [TimeInterval] { winters.map(try ZoneRules(named: name, in: directory.path).offset) }
+        for name in ["Europe/Berlin", "Europe/Newtown"] { #expect(try offsets(name) == [3_600, 7_200]) }
+        #expect(try offsets("Europe/Rome") == [3_600, 3_600])
+        for name in ["UTC", "GMT", "Etc/UTC"] { #expect(try offsets(name) == [0, 0]) }
+        for name in ["Europe/Nowhere", "Europe/../Europe/Berlin"] { #expect(throws: ZoneRules.Fault.unknown) { try offsets(name) } }
+
+        // An old name has no file of its own.
+        #expect(throws: ZoneRules.Fault.notInstalled) { try offsets("Atlantic/Jan_Mayen") }
+        try Data("L Europe/Rome Europe/Vatican\nL Europe/Berlin Atlantic/Jan_Mayen\n".utf8).write(
+            to: directory.appending(path: "tzdata.zi"))
+        #expect(try offsets("Atlantic/Jan_Mayen") == [3_600, 7_200])
+        #expect(throws: ZoneRules.Fault.notInstalled) { try offsets("Europe/Paris") }
+
+        try FileManager.default.removeItem(at: directory)
+        #expect(try offsets("Europe/Paris") == [3_600, 3_600])
     }
 
     @Test(arguments: [
