@@ -35,7 +35,7 @@ struct CronRecordTests {
         }
     }
 
-    @Test(arguments: [[1, 1, 1, 1, 1], [1, 1, 1, 1, 3], [1, 1, 1, 1, 1, 2], [7], [31, 28], [1, 0, 0, 0, 0, 0, 0, 6]])
+    @Test(arguments: [[1, 1, 1, 1, 1], [1, 1, 1, 1, 3], [1, 1, 1, 1, 1, 2], [7], [31, 28], [31, 61], [1, 0, 0, 0, 0, 0, 0, 6]])
     func `no line with 24h raises an alarm between its runs`(daysBetweenRuns: [Int]) throws {
         var line = try Line()
         var start = 0
@@ -58,6 +58,60 @@ struct CronRecordTests {
         #expect(line.row(at: 7 * Self.day + 6).remedy?.hasPrefix("check its cron line") == true)
         line.run(at: 9 * Self.day)
         #expect(line.record?.missedPeriods == 2 && line.record?.dueAtMs == nil)
+    }
+
+    @Test(arguments: [([0], 32), ([0, 7, 14], 32), ([0, 31, 59], 62), ([0, 91, 92, 92], 182), ([0] + Array(100...106) + [108], 32)])
+    func `a job without a due time is overdue after 32 days, or twice its longest gap`(days: [Int], limit: Int) throws {
+        var line = try Line()
+        for day in days { line.run(at: day * Self.day) }
+        let end = (try #require(days.last) + limit) * Self.day
+        #expect(line.row(at: end - 1).state == .unknown && line.row(at: end - 1).problem == nil)
+        #expect(line.row(at: end).state == .overdue && line.row(at: end).remedy?.hasPrefix("check its cron line") == true)
+    }
+
+    @Test func `a run that hangs for more than a month is overdue`() throws {
+        var line = try Line()
+        line.run(at: 0, status: nil)
+        #expect(line.row(at: 33 * Self.day, lock: Self.holder).problem == "is overdue: its run has lasted longer than its period")
+    }
+
+    @Test(arguments: ["", " by=web-1"])
+    func `a copy from a version that knows fewer fields does not replace the record`(holder: String) throws {
+        var line = try Line()
+        for day in [0, 91] { line.run(at: day * Self.day) }
+        let text = try #require(line.record).text + holder
+        let records = [text, text.replacing(/\s(gap|start|zone)=\d+/, with: "")].compactMap(JobRecord.init(text:))
+        #expect(records.count == 2 && records[0] != records[1])
+        #expect(JobRecord.merged(records, at: Line.timeMs(92 * Self.day)) == records[0])
+    }
+
+    /// The recorded line has `--once-per 24h --at 02:00`, in UTC.
+    @Test(arguments: [
+        (24, "02:00", 0, false), (24, "14:00", 0, true), (24, "03:00", 0, true), (24, "02:01", 0, true), (12, "02:00", 0, true),
+        // The same instant, also if only one zone has summer time, the same crontab, and another instant.
+        (24, "21:00", -5, false), (24, "21:00", -4, false), (24, "04:00", 1, false), (24, "02:00", 9, false), (24, "14:00", 9, true),
+    ])
+    func `only another period or another instant is another schedule`(hours: Int, time: String, zone: Int, isOther: Bool) throws {
+        var first = try Line()
+        first.run(at: 600)
+        let second = try Line(minutes: hours * 60, at: time)
+        let schedule = second.period.otherSchedule(in: try #require(first.record)) { _ in .seconds(zone * 3600) }
+        #expect(schedule?.hasSuffix("--at 02:00") == (isOther ? true : nil))
+    }
+
+    @Test(arguments: [("00:30", "07:30"), ("00:30", nil), (nil, "00:30")] as [(String?, String?)])
+    func `any start of an hourly job, or none, is the same schedule`(recorded: String?, own: String?) throws {
+        var first = try Line(minutes: 60, at: recorded)
+        first.run(at: 30)
+        #expect(try Line(minutes: 60, at: own).period.otherSchedule(in: try #require(first.record)) { _ in .zero } == nil)
+    }
+
+    @Test func `a change of the clocks since the recorded run does not make another schedule`() throws {
+        var first = try Line()
+        first.run(at: 0)
+        let change = Duration.milliseconds(Line.timeMs(30))
+        let second = try Line(at: "01:00")
+        #expect(second.period.otherSchedule(in: try #require(first.record)) { .seconds($0 < change ? -3600 : 0) } == nil)
     }
 
     @Test func `a run is running while its lock is held, even for days, and abandoned otherwise`() throws {

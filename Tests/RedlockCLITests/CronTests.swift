@@ -249,6 +249,49 @@ extension EndToEnd {
             }
         }
 
+        @Test("says that a line with another --at blocks the job, despite --quiet, until the schedule has changed everywhere")
+        func copiedLine() async throws {
+            try await withRedisServer { server in
+                let hour = Int(Date().timeIntervalSince1970) / 3600 % 24
+                /// Runs a line on a machine where it is about `localHour` o'clock.
+                func run(at time: String, localHour: Int = 12) async throws -> Program.Result {
+                    var program = Program(trusting: [server.url])
+                    program.variables.merge(["TZ": "XYZ\(hour - localHour)", "REDLOCK_TIMEOUT": "10s"]) { $1 }
+                    return try await program("run", "x", "-nq", "--once-per=24h", "--at=\(time)", "--", "true")
+                }
+                #expect(try await run(at: "02:00").status == 0)
+                for end in [try await run(at: "02:00"), try await run(at: "05:00", localHour: 15)] {
+                    #expect(end.status == 75 && end.errors.isEmpty, "\(end)")
+                }
+                let copy = try await run(at: "03:00")
+                #expect(copy.status == 75 && copy.errors.contains(/another schedule .*--at 02:00.*own name.*release x/), "\(copy)")
+
+                try await server.perform("DEL", "x")
+                #expect(try await run(at: "03:00").errors.contains("has completed for this period"))
+
+                #expect(try await Program(trusting: [server.url])("release", "x", "--force", "--yes").status == 0)
+                for status: Int32 in [0, 75] {
+                    let end = try await run(at: "03:00")
+                    #expect(end.status == status && end.errors.isEmpty, "\(end)")
+                }
+            }
+        }
+
+        @Test("names a running job with another --at, without advice that would take its lock away")
+        func copiedLineDuringRun() async throws {
+            try await withRedisServer { server in
+                var program = Program(trusting: [server.url])
+                program.variables["REDLOCK_TIMEOUT"] = "10s"
+                let holder = try await Holder(program, "-nq", "--once-per=24h", "--at=02:00", script: Self.gatedJob)
+                defer { holder.remove() }
+                #expect(try await program("run", "x", "-nq", "--once-per=24h", "--at=02:00", "--", "true").errors.isEmpty)
+                let copy = try await program("run", "x", "-nq", "--once-per=24h", "--at=02:30", "--", "true")
+                #expect(copy.status == 75 && copy.errors.hasSuffix("give each its own name\n"), "\(copy)")
+                holder.log.append("go")
+                #expect(await holder.process.end.status == 3)
+            }
+        }
+
         @Test("names a cooldown on only some of its locks despite --quiet, but not the one that the same line has left")
         func commonLock() async throws {
             try await withRedisServer { server in

@@ -12,6 +12,7 @@ package struct CronRun: Sendable {
         /// The value of `--once-per`; nil for a run of `every`.
         package var cronPeriodMs: Int64?
         package var holder: String?
+        package var start: JobRecord.CronStart?
     }
 
     private static let retryInterval = Nanoseconds.milliseconds(250)
@@ -56,7 +57,7 @@ package struct CronRun: Sendable {
         let skewMs = timeMs(at: began.instant) - began.machineTimeMs
         return Completion(
             beganAtMs: (record.beganAtMs ?? period.startMs) - skewMs, periodEndMs: period.endMs - skewMs,
-            cronPeriodMs: record.cron?.periodMs, holder: record.holder)
+            cronPeriodMs: record.cron?.periodMs, holder: record.holder, start: record.cron?.start)
     }
 
     /// Tries once to store that the run has begun.
@@ -110,4 +111,14 @@ package struct CronRun: Sendable {
 
     /// The nodes' time at an instant of the client's clock.
     private func timeMs(at instant: Instant) -> Int64 { store.timeMs - (runtime.now - instant).wholeMilliseconds }
+}
+
+extension Redlock {
+    /// Reads the record of a job whose lock another client has, and the nodes' time. Returns nil if no record can be read.
+    package func readRecord(ofJob name: String) async -> (record: JobRecord, timeMs: Int64)? {
+        guard let request = try? acquirer.request(name, ttl: nil, .extending) else { return nil }
+        var store = JobStore(of: request, in: runtime) { _, _ in true }
+        try? await store.refresh()
+        return store.record.map { ($0, store.timeMs) }
+    }
 }

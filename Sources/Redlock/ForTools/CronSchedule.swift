@@ -4,19 +4,23 @@
 /// without a run is a fault only for the first.
 ///
 /// **Idea.** Such a job is expected on the next day only after runs on seven days in a row, which no other of these
-/// lines produces. Until then its record has no due time. A shorter period is taken at its word.
+/// lines produces. Until then its record has no due time, and keeps the longest gap between its runs instead, by which
+/// `JobStatus` tells a rare job from a dead one. A shorter period is taken at its word.
 package struct CronSchedule: Hashable, Sendable {
     /// The period of this start, in milliseconds since 1970. The start may come a little before it.
     package let period: JobPeriod
     /// When cron starts the job again, if it does so in each period.
     package let nextStartMs: Int64
+    /// Nil without `--at`.
+    private let start: JobRecord.CronStart?
 
     private static let dayMs: Int64 = 86_400_000
     private static let streakOfDailyJob = 7
 
-    package init(period: JobPeriod, nextStartMs: Int64) {
+    package init(period: JobPeriod, nextStartMs: Int64, start: JobRecord.CronStart? = nil) {
         self.period = period
         self.nextStartMs = nextStartMs
+        self.start = start
     }
 
     /// Returns this schedule as read by a clock that is `skewMs` ahead.
@@ -25,7 +29,7 @@ package struct CronSchedule: Hashable, Sendable {
     func shifted(by skewMs: Int64) -> CronSchedule {
         let shiftMs = (skewMs + 500 * skewMs.signum()) / 1_000 * 1_000
         let shifted = JobPeriod(startMs: period.startMs + shiftMs, endMs: period.endMs + shiftMs)
-        return CronSchedule(period: shifted, nextStartMs: nextStartMs + shiftMs)
+        return CronSchedule(period: shifted, nextStartMs: nextStartMs + shiftMs, start: start)
     }
 
     /// The record of the run that begins at `timeMs`, which wins the merge with `stored`.
@@ -41,7 +45,9 @@ package struct CronSchedule: Hashable, Sendable {
         attempt.revision = previous?.revision ?? 0
 
         var streak = 1
+        var longestGapMs: Int64?
         if let previous, let cron = previous.cron, let distance = periods(since: previous) {
+            longestGapMs = max(cron.longestGapMs ?? 0, Int64(distance) * period.lengthMs)
             if distance <= 1 { streak = cron.streak + distance }
             if distance == 0 {
                 attempt.attempt = previous.attempt + 1
@@ -51,8 +57,12 @@ package struct CronSchedule: Hashable, Sendable {
                 attempt.missedPeriods = withoutRun + (previous.state == .completed ? 0 : 1)
             }
         }
-        attempt.cron = JobRecord.Cron(periodMs: period.lengthMs, streak: min(streak, Self.streakOfDailyJob))
-        if period.lengthMs < Self.dayMs || streak >= Self.streakOfDailyJob { attempt.dueAtMs = nextStartMs }
+        attempt.cron = JobRecord.Cron(periodMs: period.lengthMs, streak: min(streak, Self.streakOfDailyJob), start: start)
+        if period.lengthMs < Self.dayMs || streak >= Self.streakOfDailyJob {
+            attempt.dueAtMs = nextStartMs
+        } else {
+            attempt.cron?.longestGapMs = longestGapMs
+        }
         return attempt
     }
 

@@ -67,11 +67,12 @@ extension EndToEnd {
                 try await store("jobs", on: [server])
                 let program = Program(trusting: [server.url])
                 let jobs = try await program("jobs", "--json")
-                #expect(jobs["jobs.job"] == ["cool", "plain", "report", "sync"], "\(jobs)")
-                #expect(jobs["jobs.outcome"] == ["unknown", "completed", "failed", "failed"], "\(jobs)")
-                #expect(jobs["jobs.holder_name"] == ["backup@web-2:977", "shop web-1:4242", "sync@web-3:16794"], "\(jobs)")
-                #expect(jobs["jobs.last_success_at"] == ["2026-01-01T00:00:00Z", "2025-12-31T00:00:09Z"], "\(jobs)")
-                #expect(jobs["jobs.attempt"] == [1, 2, 1] && jobs["jobs.exit_status"] == [7], "\(jobs)")
+                #expect(jobs["jobs.job"] == ["cool", "plain", "report", "sync", "tax"], "\(jobs)")
+                #expect(jobs["jobs.outcome"] == ["unknown", "completed", "failed", "failed", "completed"], "\(jobs)")
+                #expect(jobs["jobs.holder_name"] == ["backup@web-2:977", "shop web-1:4242", "sync@web-3:16794", "tax@web-1:7"], "\(jobs)")
+                #expect(
+                    jobs["jobs.last_success_at"] == ["2026-01-01T00:00:00Z", "2025-12-31T00:00:09Z", "2026-01-01T00:01:00Z"], "\(jobs)")
+                #expect(jobs["jobs.attempt"] == [1, 2, 1, 1] && jobs["jobs.exit_status"] == [7, 0], "\(jobs)")
                 for (job, reason) in [("cool", "ran at 2026-12-30 21:54:14 UTC"), ("sync", "retired")] {
                     let run = try await program("run", job, "--try", "--once-per", "1h", "--", "true")
                     #expect(run.status == 75 && run.errors.contains(reason), "\(run)")

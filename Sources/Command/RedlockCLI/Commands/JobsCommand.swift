@@ -36,9 +36,10 @@ struct JobsCommand: AsyncParsableCommand {
               none         the job hasn't run yet
               unknown      the outcome can't be determined from the nodes
 
-            Daily, weekly and monthly cron jobs all use --once-per 24h, so a day without a run isn't necessarily a problem. These jobs can \
-            be reported as overdue only after they have run on seven consecutive days. A job that uses --at-least leaves no record, so it \
-            is listed only during its cooldown.
+            Daily, weekly and monthly cron jobs all use --once-per 24h, so a day without a run isn't necessarily a problem. A missed day \
+            is overdue only after runs on seven consecutive days. Otherwise, such a job is overdue 32 days after its last run, or after \
+            twice its longest gap between runs if that is longer. A job that uses --at-least leaves no record, so it is listed only \
+            during its cooldown.
 
             --export and --import copy up to 50,000 jobs from one prefix and database. An import also writes to paused nodes. It is safe \
             to repeat, because it never overwrites a later run or change.

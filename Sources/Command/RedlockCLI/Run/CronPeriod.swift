@@ -92,7 +92,32 @@ struct CronPeriod: Sendable, Hashable {
         let isSkipped = utcOffset(usualStart - clockChange) != utcOffset(usualStart)
         let nextStart = isSkipped ? usualStart + clockChange : usualStart - clockChange
         let period = JobPeriod(startMs: end.milliseconds - length.milliseconds, endMs: end.milliseconds)
-        return CronSchedule(period: period, nextStartMs: nextStart.milliseconds)
+        let localStart = JobRecord.CronStart(sinceMidnightMs: start.milliseconds, utcOffsetMs: utcOffset(time).milliseconds)
+        return CronSchedule(period: period, nextStartMs: nextStart.milliseconds, start: isStartKnown ? localStart : nil)
+    }
+
+    /// Whether a run that began at `time` was started by a line with another `--at`, which means other instants than this one.
+    ///
+    /// No clock is compared, so a machine whose clock is wrong doesn't look like another line.
+    func hasOtherStarts(
+        than other: JobRecord.CronStart?, at time: Duration, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)
+    ) -> Bool {
+        guard isStartKnown, let other else { return false }
+        let distanceMs = start.milliseconds - other.sinceMidnightMs
+        let zoneDistanceMs = utcOffset(time).milliseconds - other.utcOffsetMs
+        // One crontab may be installed in several zones. And two zones may not have summer time on the same days.
+        let harmlessMs = zoneDistanceMs == 0 ? [0] : [0, zoneDistanceMs, zoneDistanceMs - 3_600_000, zoneDistanceMs + 3_600_000]
+        return !harmlessMs.contains { (distanceMs - $0).isMultiple(of: length.milliseconds) }
+    }
+
+    /// Describes the schedule of a job's recorded run; nil unless it is known to differ from this one.
+    func otherSchedule(in record: JobRecord, utcOffset: (Duration) -> Duration = CronPeriod.utcOffset(at:)) -> String? {
+        guard let cron = record.cron, let beganAtMs = record.beganAtMs else { return nil }
+        let hasOtherStarts = hasOtherStarts(than: cron.start, at: .milliseconds(beganAtMs), utcOffset: utcOffset)
+        guard hasOtherStarts || cron.periodMs != length.milliseconds else { return nil }
+        let minutes = cron.start.map { Int($0.sinceMidnightMs / 60_000) }
+        let time = minutes.map { String(format: ", --at %02d:%02d", $0 / 60, $0 % 60) } ?? ""
+        return "period \(Duration.milliseconds(cron.periodMs).text)\(time)"
     }
 
     /// Whether a cooldown that has refused one start will also refuse the next. This schedule never leaves such a one, whatever

@@ -37,7 +37,8 @@ struct RunRecorder: Sendable {
             let message =
                 "\(request.name) ran at \(TimeText.utc(millisecondsSince1970: completion.beganAtMs))\(holder), "
                 + "and has completed for this period; \(release) lets it run again"
-            throw CommandFailure(status: command.statusIfHeld, messages: isQuiet ? [] : [message])
+            let isOtherLine = period.hasOtherStarts(than: completion.start, at: .milliseconds(completion.beganAtMs))
+            throw CommandFailure(status: command.statusIfHeld, messages: isQuiet && !isOtherLine ? [] : [message])
         }
     }
 

@@ -7,7 +7,7 @@ extension RunRequest {
     /// The failure to report when the lock is taken.
     ///
     /// - Parameter error: the client's `contended` error, if the call throws one.
-    func refusal(_ error: RedlockError?) async -> CommandFailure {
+    func refusal(_ error: RedlockError?, by redlock: Redlock) async -> CommandFailure {
         // Another program's key would block the job for ever, so `--quiet` must not hide it.
         if command.quiet, let error, error.cause == .foreignKey {
             return CommandFailure(command.statusIfHeld, error.message)
@@ -17,12 +17,13 @@ extension RunRequest {
         // The nodes have just refused the lock, so they vote. New connections, which can go only by a server's uptime, may find them
         // paused for a moment longer.
         let locks = await readLocks().map(\.ignoringPauses)
-        let cooldowns = mayStarve ? starvingCooldowns(among: locks) : []
-        if command.quiet || !cooldowns.isEmpty { return CommandFailure(status: command.statusIfHeld, messages: cooldowns) }
         // Any other lock of a set may have a holder too, even one that got it from this call.
         let refused = locks.first { lock in
             lock.verdict.name != .unknown && lock.resource.utf8.elementsEqual(error?.resource?.utf8 ?? "".utf8)
         }
+        var mistakes = mayStarve ? starvingCooldowns(among: locks) : []
+        if mistakes.isEmpty, let refused, let mistake = await otherSchedule(blocking: refused, in: redlock) { mistakes = [mistake] }
+        if command.quiet || !mistakes.isEmpty { return CommandFailure(status: command.statusIfHeld, messages: mistakes) }
         let end = wait.map {
             command.wait == nil ? "; it waited \($0.text), and --wait changes that" : "; --wait \($0.text) has timed out"
         }
@@ -57,6 +58,21 @@ extension RunRequest {
         }
         let subject = locks.count == 1 ? "the lock on \(name)" : "one of the locks on \(name)"
         return (blocked?.obstacle(toReader: command.shared) ?? fallback ?? "\(subject) is held by another client") + nesting
+    }
+
+    /// Describes the run that blocks `lock`, if a line with another schedule has started it. A line that was copied with its name
+    /// is skipped in every period.
+    private func otherSchedule(blocking lock: LockReading, in redlock: Redlock) async -> String? {
+        guard let period, command.permits == nil, let (record, timeMs) = await redlock.readRecord(ofJob: lock.resource) else { return nil }
+        guard let schedule = period.otherSchedule(in: record) else { return nil }
+        let job = JobSnapshot(name: lock.resource, record: record, lock: lock, timeMs: timeMs)
+        let message =
+            "skipped, because \(Escaping.name(lock.resource)) is blocked by a run with another schedule (\(schedule)); "
+            + "if these are two jobs, give each its own name"
+        if record.state == .started, job.isHeldByRecordedRun { return message }
+        guard lock.verdict.cooldown != nil, !job.hasUnrecordedRun else { return nil }
+        let release = deployment.commandTemplate.command("release", lock.resource, "--force")
+        return "\(message); if the schedule has changed, end the cooldown with \(release)"
     }
 
     // MARK: Cooldowns

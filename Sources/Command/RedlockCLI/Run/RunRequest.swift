@@ -77,10 +77,10 @@ struct RunRequest: Sendable {
                 return lease
             }
         } catch {
-            if error.code == .contended { throw await refusal(error) }
+            if error.code == .contended { throw await refusal(error, by: redlock) }
             throw pauseWaiter.hasSeenPauseRecur ? CommandFailure(ExitStatus.notObtained, error.message) : failure(error)
         }
-        throw await refusal(nil)
+        throw await refusal(nil, by: redlock)
     }
 
     /// The failure to report when the nodes have not decided who gets the lock.

@@ -21,7 +21,11 @@ extension JobRecord {
         ]
         if isReopened { numbers.append(("reopened", 1)) }
         if attemptsBeforeRequest > 0 { numbers.append(("earlier", Int64(attemptsBeforeRequest))) }
-        if let cron { numbers += [("cron", cron.periodMs), ("streak", Int64(cron.streak)), ("exit", cron.exitStatus.map { Int64($0) })] }
+        if let cron {
+            numbers += [("cron", cron.periodMs), ("streak", Int64(cron.streak)), ("exit", cron.exitStatus.map { Int64($0) })]
+            // These names sort after `by`, so a record wins the merge with a copy from a version that does not know them.
+            numbers += [("gap", cron.longestGapMs), ("start", cron.start?.sinceMidnightMs), ("zone", cron.start?.utcOffsetMs)]
+        }
         var fields = [Self.tag, "\(periodStartMs)", "\(attempt)", state.rawValue, "\(retryAtMs)"]
         for case (let name, let value?) in numbers { fields.append("\(name)=\(value)") }
         if let holder { fields.append(Self.holderMark + holder) }
@@ -70,6 +74,10 @@ extension JobRecord {
         if let periodMs = numbers["cron"] {
             let streak = Int(clamping: max(numbers["streak"] ?? 0, 0))
             cron = Cron(periodMs: periodMs, streak: streak, exitStatus: numbers["exit"].map { Int(clamping: $0) })
+            cron?.longestGapMs = numbers["gap"]
+            if let startMs = numbers["start"], let offsetMs = numbers["zone"] {
+                cron?.start = CronStart(sinceMidnightMs: startMs, utcOffsetMs: offsetMs)
+            }
         }
     }
 

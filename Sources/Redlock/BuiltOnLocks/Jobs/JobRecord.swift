@@ -20,6 +20,20 @@ package struct JobRecord: Hashable, Sendable {
         /// How many periods in a row have had a run, as far as `CronSchedule` counts them.
         let streak: Int
         package var exitStatus: Int?
+        /// The longest time between two runs of a job that has no due time.
+        var longestGapMs: Int64?
+        package var start: CronStart?
+    }
+
+    /// The value of `--at`, and the time zone that gave it its meaning when the run began.
+    package struct CronStart: Hashable, Sendable {
+        package let sinceMidnightMs: Int64
+        package let utcOffsetMs: Int64
+
+        package init(sinceMidnightMs: Int64, utcOffsetMs: Int64) {
+            self.sinceMidnightMs = sinceMidnightMs
+            self.utcOffsetMs = utcOffsetMs
+        }
     }
 
     /// The start of the attempt's period, by which records are ordered. An operator's change moves it later, but not `period`.

@@ -5,13 +5,17 @@ package enum JobStatus: String, Sendable {
     /// The job should begin about now.
     case due
     case running
-    /// The job has been due for longer than its tolerance, or a run has outlasted its period by that much.
+    /// The job has been due for longer than its tolerance, or a run has outlasted its period by that much. A job of cron without
+    /// a due time is overdue once its last start is too long ago even for a monthly job.
     case overdue
     /// A clock that was ahead has written the record, which delays the job until that time. `JobChange.repair` corrects it.
     case fromTheFuture
     case retired
     /// The record does not say when the job is due. A process that calls `every` adds that; for cron, see `CronSchedule`.
     case unknown
+
+    /// More than the longest month, with the hour that summer time adds.
+    private static let monthMs: Int64 = 32 * 86_400_000
 
     /// - Parameter isLockHeld: Whether the job's lock has a holder. A cooldown or another program's key is none.
     package init(of record: JobRecord, at timeMs: Int64, isLockHeld: Bool) {
@@ -20,6 +24,10 @@ package enum JobStatus: String, Sendable {
             self = .retired
         } else if record.isFromTheFuture(at: timeMs) {
             self = .fromTheFuture
+        } else if let cron = record.cron, record.dueAtMs == nil,
+            timeMs - (record.beganAtMs ?? record.periodStartMs) >= max(Self.monthMs, 2 * (cron.longestGapMs ?? 0))
+        {
+            self = .overdue
         } else if record.state == .started, isLockHeld {
             let nextPeriodMs = record.period.map { max($0.endMs, record.dueAtMs ?? .min) } ?? timeMs
             let mayHaveLongerPeriod = record.cron != nil && record.dueAtMs == nil
