@@ -123,6 +123,19 @@ extension EndToEnd {
             }
         }
 
+        @Test("skips a completed job after the restart of a server whose default user has no permissions")
+        func recordAfterRestart() async throws {
+            try await withRedisServer(.init(password: "s3cret", username: "admin", appendonly: true)) { server in
+                var program = Program(trusting: [server.url])
+                program.variables["TZ"] = "UTC"
+                let line = dailyLine("echo", "ran")
+                #expect(try await program.start(line).end.output == "ran\n")
+                try await server.restart()
+                let late = try await program.start(line).end
+                #expect(late.status == 75 && late.output.isEmpty, "\(late)")
+            }
+        }
+
         @Test("records a job that exits with 0 after a signal as failed, so that a late machine can repeat it")
         func interruptedJob() async throws {
             try await withRedisServer { server in

@@ -43,7 +43,7 @@ extension EndToEnd {
             try await withVotingFleet(1, .init(password: "s3cret", username: "admin", appendonly: true)) { fleet, nodes in
                 #expect(try await doctor(nodes, "--no-quarantine").text.contains("error persistence"))
                 let report = try await doctor(nodes)
-                #expect(report.status == 0 && report.text.contains("note persistence can lose jobs"), "\(report)")
+                #expect(report.status == 0 && report.text.contains("note persistence can lose locks"), "\(report)")
                 #expect(report.text.contains("change its line"), "a second line for the user keeps Redis from starting")
                 let command = try #require(report.text.firstMatch(of: /`(ACL SETUSER .*?)`/)).1
                 try await fleet[0].obey(command.components(separatedBy: " "))

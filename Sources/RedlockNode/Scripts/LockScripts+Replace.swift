@@ -3,6 +3,9 @@ extension LockScripts {
     /// The script that stores a value if the key still has the expected one. An empty expectation also matches a missing key.
     /// The script returns 1 if it has written, and 0 otherwise.
     ///
+    /// It makes only one write if it can. Redis saves several as a transaction, which many versions skip when they load the
+    /// append-only file if the default user has no permissions.
+    ///
     /// It is not among `all`, because most clients never need it.
     package static let replace = LockScript(
         name: "replace",
@@ -12,11 +15,14 @@ extension LockScripts {
             local value = ARGV[2]
 
             if (redis.call('GET', key) or '') ~= expected then return 0 end
-            redis.call('DEL', key)
+            local reply = redis.pcall('SET', key, value)
+            if not reply.err then return 1 end
+            -- A server whose memory is full accepts the SET after a DEL.
+            if string.find(reply.err, 'OOM', 1, true) then redis.call('DEL', key) end
             redis.call('SET', key, value)
             return 1
             """,
-        digest: "fa76430dc1caea2b4647c1d3dc175f107292690d")
+        digest: "2f4dee087f990998ac0d06267e6c2ec351cbc460")
 
     /// The script with which an import replaces the value `ARGV[1]`. The other arguments are those of `SET`, because `replace`
     /// cannot give a cooldown its expiry in the same step.

@@ -56,7 +56,7 @@ extension Diagnosis {
             guard node.file.isReplayed == false else { return nil }
             let rules = AppendOnlyFile.defaultUserRules
             return .note(
-                .persistence, "can lose jobs and the data of a fencing guard in a restart, because its default user may not write",
+                .persistence, "can lose locks and cooldowns in a restart, because its default user may not write",
                 node.onEachServer(
                     "once no client logs in as that user, `ACL SETUSER \(rules)`, "
                         + "and change its line in redis.conf or the ACL file to `user \(rules)`"),
