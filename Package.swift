@@ -195,6 +195,7 @@ let package = Package(
             name: "RedlockNodeIntegrationTests",
             dependencies: [
                 "RedisServers", "RedlockCore", "RedlockNode", "RedlockNodeModel", "RedlockSimulation", "TestSupport", nioCore, nioPosix,
+                nioSSL,
             ],
             swiftSettings: settings),
         // A lock holder in a process of its own, which tests pause and kill.

@@ -3,22 +3,29 @@ import TestSupport
 import Testing
 
 extension EndToEnd {
-    /// The doctor's check of a host name with several addresses. Their order is fixed, so ordinary connections all reach the first.
+    /// A host name with several addresses. Their order is fixed, so ordinary connections all reach the first.
     @Suite(
         .takesTurns, .timeLimit(.minutes(3)),
         .enabled(if: Preload.isPossible && RedisServer.hasSecondHost, "needs Linux, a C compiler and 127.0.0.2"))
     struct HostAddressTests {
         private static let bothHosts = "127.0.0.1 \(RedisServer.secondHost)"
 
+        /// Runs `body` with a program for which `several.test` is the server's host.
+        private func withProgram(for server: RedisServer, at addresses: String?, _ body: (Program) async throws -> Void) async throws {
+            var program = Program(nodes: [server.url.replacing(/localhost|127\.0\.0\.1/, with: "several.test", maxReplacements: 1)])
+            program.variables["ADDRESSES"] = addresses
+            try await Preload.with("several-addresses") { library in
+                program.variables["LD_PRELOAD"] = library
+                try await body(program)
+            }
+        }
+
         /// Runs the doctor with `several.test` as the server's host, and returns the level, detail and remedy of a check.
         private func finding(_ check: String = "distinct", about server: RedisServer, at addresses: String?, timeout: String = "20s")
             async throws -> String
         {
-            var program = Program(nodes: [server.url.replacing(/localhost|127\.0\.0\.1/, with: "several.test", maxReplacements: 1)])
-            program.variables["ADDRESSES"] = addresses
             var findings: [[String: Any]]?
-            try await Preload.with("several-addresses") { library in
-                program.variables["LD_PRELOAD"] = library
+            try await withProgram(for: server, at: addresses) { program in
                 findings = try await program("doctor", "--json", "--timeout", timeout)["checks"]
             }
             let finding = findings?.first { $0["check"] as? String == check }
@@ -42,6 +49,11 @@ extension EndToEnd {
             try await withTwoServers(certificate, certificate) { first, _ in
                 let found = try await finding(about: first, at: Self.bothHosts)
                 #expect(found.hasPrefix("error: is several servers") && found.contains("127.0.0.2:\(first.port)"), "\(found)")
+                try await withProgram(for: first, at: Self.bothHosts) { program in
+                    let status = try await program("status", "--timeout", "20s")
+                    #expect(status.status == 69 && status.text.contains("several independent servers"), "\(status)")
+                    #expect(try await program("run", "x", "--", "true").status == 75)
+                }
             }
         }
 

@@ -130,7 +130,10 @@ ASSUMPTIONS = [
         [Stated('A1', 'no replica is promoted'), Stated('A1', 'no proxy or hostname switches'),
          Stated('A3', 'as the runbook says'),
          # C27 leaves a server to which the URL no longer routes, but only after a lookup has shown that.
-         Enforced('RouteWatch'), Tested('ReroutingTests', 'leaves a server with replicas')]),
+         Enforced('RouteWatch'), Tested('ReroutingTests', 'leaves a server with replicas'),
+         # C31 rejects a hostname with several primaries, but only if they respond when the client connects.
+         Stated('A1', 'resolves to only one primary'), Enforced('AddressCheck'),
+         Tested('SharedHostnameTests', 'independent servers get no request')]),
     Assumption(
         'An admitted node, or first term, has forgotten no vote and no fencing token.',
         ['an operator admits a new node', 'lookup', 'plain_node_starts'],

@@ -8,28 +8,17 @@ import Synchronization
 /// SwiftNIO's own resolver makes all lookups of an event loop one after the other. One name whose DNS server does not
 /// answer would then keep every other node from reconnecting.
 final class HostLookup: Resolver, Sendable {
-    private static let queries = Mutex(SharedQueries<Answer>())
-
-    /// The addresses that one lookup awaits.
-    private final class Answer: Sendable {
-        let v4: EventLoopPromise<[SocketAddress]>
-        let v6: EventLoopPromise<[SocketAddress]>
-
-        init(on eventLoop: any EventLoop) {
-            v4 = eventLoop.makePromise()
-            v6 = eventLoop.makePromise()
-        }
-    }
+    private static let queries = Mutex(SharedQueries<EventLoopPromise<[SocketAddress]>>())
 
     /// When the query began that this lookup shares, by `BootClock`.
     let queryStartedAt: Instant
     private let key: String
-    private let answer: Answer
+    private let answer: EventLoopPromise<[SocketAddress]>
 
     /// Starts one query for both address families, or joins the one that is under way.
     init(host: String, port: Int, on eventLoop: any EventLoop) {
         let key = Self.key(host: host, port: port)
-        let answer = Answer(on: eventLoop)
+        let answer = eventLoop.makePromise(of: [SocketAddress].self)
         let query = Self.queries.withLock { $0.join(key, answer, at: BootClock.now()) }
         self.key = key
         self.answer = answer
@@ -37,18 +26,22 @@ final class HostLookup: Resolver, Sendable {
         if query.isFirst { UserThreads.shared.run { Self.resolve(host: host, port: port) } }
     }
 
-    func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> { answer.v4.futureResult }
+    /// The name's addresses of both families.
+    var addresses: EventLoopFuture<[SocketAddress]> { answer.futureResult }
 
-    func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> { answer.v6.futureResult }
+    func initiateAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
+        addresses.map { $0.filter { $0.protocol == .inet } }
+    }
+
+    func initiateAAAAQuery(host: String, port: Int) -> EventLoopFuture<[SocketAddress]> {
+        addresses.map { $0.filter { $0.protocol == .inet6 } }
+    }
 
     /// Queries the system's resolver, which may block, and completes every lookup that waits for this name.
     private static func resolve(host: String, port: Int) {
         let result = Result { try System.addresses(of: host, port: port) }
         queries.withLock { queries in
-            for answer in queries.finish(key(host: host, port: port)) {
-                answer.v6.completeWith(result.map { $0.filter { $0.protocol == .inet6 } })
-                answer.v4.completeWith(result.map { $0.filter { $0.protocol == .inet } })
-            }
+            for answer in queries.finish(key(host: host, port: port)) { answer.completeWith(result) }
         }
     }
 
@@ -60,9 +53,8 @@ final class HostLookup: Resolver, Sendable {
     /// Fails this DNS lookup and detaches it from the shared resolver query, which may outlive the event loop.
     /// Called on the event loop.
     func cancelQueries() {
-        Self.queries.withLock { $0.leave(key) { $0 === answer } }
-        answer.v6.fail(CancellationError())
-        answer.v4.fail(CancellationError())
+        Self.queries.withLock { $0.leave(key) { $0.futureResult === addresses } }
+        answer.fail(CancellationError())
     }
 }
 

@@ -33,7 +33,7 @@ final class NodeChannelHandler: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 
     func channelActive(context: ChannelHandlerContext) {
-        connection.accepted(over: self)
+        connection.accepted(over: self, at: context.remoteAddress)
         // With TLS, the first byte must wait for the TLS handshake.
         if !awaitsTLS { connection.ready() }
     }

@@ -36,6 +36,8 @@ package final class NodeConnection {
     private(set) var dnsQueryStartedAt = Instant.distantFuture
     /// The lookup of the host name, until the connection is accepted; nil if it needs none.
     private var hostLookup: HostLookup?
+    /// The addresses of the host name at which this connection was not accepted. Empty unless the name has several.
+    private(set) var otherAddresses: [NodeEndpoint.Address] = []
     private var isClosed = false
 
     // Properties that are used for every reply skip the run-time check for overlapping accesses.
@@ -168,20 +170,28 @@ package final class NodeConnection {
     // MARK: Events from the transport
 
     /// Reports when the DNS query began that gives this connection its address, by the client's clock. A transport calls
-    /// this before `accepted(over:)`.
+    /// this before `accepted(over:at:)`.
     package func reliesOnDNSQuery(startedAt: Instant) { dnsQueryStartedAt = startedAt }
 
     /// Reports the lookup that resolves the host name, which is cancelled if the connection ends before it is accepted.
     func resolvesHost(with lookup: HostLookup) { hostLookup = lookup }
 
+    /// Reports the addresses of the host name. A transport calls this before `accepted(over:at:)`.
+    package func hostResolved(to addresses: [SocketAddress]) {
+        let distinct = Set(addresses.compactMap(NodeEndpoint.Address.init))
+        if distinct.count > 1 { otherAddresses = Array(distinct) }
+    }
+
     /// Reports that the server has accepted the connection. Nothing is written to `wire` before `ready()`.
-    package func accepted(over wire: any NodeWire) {
+    package func accepted(over wire: any NodeWire, at address: SocketAddress? = nil) {
         link.eventLoop.assertInEventLoop()
         self.wire = wire
         stage = .accepted
         hostLookup = nil
+        otherAddresses.removeAll { $0 == address.flatMap(NodeEndpoint.Address.init) }
         // The link may have abandoned this connection in the meantime.
-        if !link.isUsing(self) { wire.close() }
+        guard link.isUsing(self) else { return wire.close() }
+        link.owner?.serverDidAccept(self)
     }
 
     /// Reports that the transport, including TLS, is ready for the first byte. This starts the Redis handshake.
@@ -311,5 +321,13 @@ package final class NodeConnection {
             "; it accepts connections and does not respond: it is stalled, or \(NodeFault.mayNotSpeakTLS(link.endpoint.spelling))"
         default: "; it accepts connections and does not respond"
         }
+    }
+}
+
+extension NodeEndpoint.Address {
+    /// The TCP address of a socket; nil for a Unix socket.
+    fileprivate init?(_ socket: SocketAddress) {
+        guard let host = socket.ipAddress, let port = socket.port else { return nil }
+        self = .host(host, port: port)
     }
 }

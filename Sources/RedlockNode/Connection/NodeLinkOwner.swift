@@ -8,6 +8,8 @@ protocol NodeLinkOwner: AnyObject {
     var intactMarkerKey: String? { get }
     /// Chooses the server for the link's next connection.
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void)
+    /// Reports that a server has accepted `connection`, whose TLS and handshake are still to come.
+    func serverDidAccept(_ connection: NodeConnection)
     /// Creates the reader of a connection whose handshake is about to be written; nil if the connection carries only
     /// commands that bring their own reply handlers.
     func makeReader(for connection: NodeConnection) -> (any ConnectionReader)?
@@ -24,6 +26,7 @@ protocol NodeLinkOwner: AnyObject {
 extension NodeLinkOwner {
     var intactMarkerKey: String? { nil }
     func findServer(then completion: @escaping (Result<Destination, NodeFault>) -> Void) { completion(.success(.ownAddress)) }
+    func serverDidAccept(_ connection: NodeConnection) {}
     func makeReader(for connection: NodeConnection) -> (any ConnectionReader)? { nil }
     func prepare(_ connection: NodeConnection, then activate: @escaping () -> Void) { activate() }
     func linkIsUp(over connection: NodeConnection) {}

@@ -27,6 +27,9 @@ package struct NodeEndpoint: Sendable {
     /// The `spelling` of an endpoint that `server(at:asWitness:)` has derived from the user's; otherwise nil.
     var spellingInGroup: URLSpelling?
 
+    /// The most addresses of one host name that are asked for their server, because each takes an open file.
+    package static let mostAddressesAsked = 32
+
     package enum Address: Sendable, Hashable {
         /// A TCP address. The host is a name or an IP literal in lower case. An IPv6 literal has no brackets and keeps
         /// its zone, as in `fe80::1%eth0`.

@@ -69,6 +69,8 @@ extension NodeEndpoint {
         server.address = address
         server.failover = nil
         server.spellingInGroup = spelling
+        // Every address of a plain node must have a certificate for the name in the URL.
+        if failover == nil { server.tls?.serverName = tlsServerName }
         if asWitness, let sentinelAccess {
             server.login = sentinelAccess.login
             server.tls = sentinelAccess.tls.options(beside: tls)

@@ -43,6 +43,9 @@ final class PrimaryLookup {
         queries = []
     }
 
+    /// Whether a server has accepted a connection of the search.
+    var isAccepted: Bool { queries.contains(where: \.isAccepted) }
+
     /// What the search is waiting for; nil if all servers that it has asked are connected or have failed.
     var pendingFault: NodeFault? {
         let pending = queries.compactMap(\.pendingFault)

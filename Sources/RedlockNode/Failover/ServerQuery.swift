@@ -34,6 +34,9 @@ final class ServerQuery: NodeLinkOwner {
         link.close()
     }
 
+    /// Whether the server has accepted the connection.
+    var isAccepted: Bool { link.connection?.isAccepted == true }
+
     /// What the attempt to connect is waiting for, beginning with the server's address; nil if that attempt is over.
     var pendingFault: NodeFault? {
         guard completion != nil, let fault = link.firstConnectionFault else { return nil }

@@ -61,6 +61,8 @@ package struct NodeFault: Error, Hashable, Sendable, CustomStringConvertible {
         case renamedCommand
         /// A reply has exceeded the limits of `ReplyTape`.
         case longReply
+        /// The node's host name resolves to independent servers.
+        case severalServers
     }
 
     /// - Parameter symptoms: nil if the fault is silence, or if `detail` has no shorter form.

@@ -10,15 +10,7 @@ extension NodeEndpoint {
         let lookup = HostLookup(host: host, port: port, on: eventLoop)
         let timer = eventLoop.scheduleTask(in: .nanoseconds(timeout.count)) { lookup.cancelQueries() }
         defer { timer.cancel() }
-        guard let v4 = try? await lookup.initiateAQuery(host: host, port: port).get(),
-            let v6 = try? await lookup.initiateAAAAQuery(host: host, port: port).get()
-        else { return nil }
-        let addresses = Set((v4 + v6).compactMap(\.ipAddress))
-        return addresses.sorted().map { address in
-            var endpoint = self
-            endpoint.address = .host(address, port: port)
-            endpoint.tls?.serverName = tlsServerName
-            return endpoint
-        }
+        guard let addresses = try? await lookup.addresses.get() else { return nil }
+        return Set(addresses.compactMap(\.ipAddress)).sorted().map { server(at: .host($0, port: port), asWitness: false) }
     }
 }

@@ -15,6 +15,8 @@ package final class NodeClient: @unchecked Sendable {
     private(set) var termKeeper: TermKeeper?
     /// Notices when a plain URL moves to another server; nil for a node that fails over.
     private(set) var routeWatch: RouteWatch?
+    /// Notices when a plain URL's host name has several servers; nil for a node that fails over.
+    private let addressCheck: AddressCheck?
     /// The subscriber that must stay on the same server as this client.
     private weak var subscriber: HandoverSubscriber?
 
@@ -74,6 +76,7 @@ package final class NodeClient: @unchecked Sendable {
         self.environment = environment
         let withScripts: Handshake.Kind = options.isObserver ? .observing : .full
         link = NodeLink(access, handshake: options.usesScripts ? withScripts : .withoutScripts(prefix: options.keyPrefix))
+        addressCheck = AddressCheck(of: link)
         let duration = endpoint.isThrowaway ? nil : options.quarantine
         let lossScope: KeyLossDetector.Scope = duration == nil ? .nothing : endpoint.acceptsEviction ? .flushes : .flushesAndEvictions
         quarantine = NodeQuarantine(
@@ -224,12 +227,14 @@ extension NodeClient: NodeLinkOwner {
         termKeeper.follower.findPrimary(then: completion)
     }
 
+    func serverDidAccept(_ connection: NodeConnection) { addressCheck?.serverDidAccept(connection) }
+
     func makeReader(for connection: NodeConnection) -> (any ConnectionReader)? { VotingSession(of: self, over: connection) }
 
     func prepare(_ connection: NodeConnection, then activate: @escaping () -> Void) {
-        guard let termKeeper else { return activate() }
+        if let addressCheck { return addressCheck.prepare(connection, then: activate) }
         guard let session = connection.reader as? VotingSession else { return }
-        termKeeper.establishTerm(in: session, then: activate)
+        termKeeper?.establishTerm(in: session, then: activate)
     }
 
     func linkIsUp(over connection: NodeConnection) {
@@ -263,5 +268,6 @@ extension NodeClient: NodeLinkOwner {
         session = nil
         termKeeper?.close()
         routeWatch?.stop()
+        addressCheck?.stop()
     }
 }

@@ -44,9 +44,12 @@ final class TestNode: NodeClientDelegate, Sendable {
     let client: NodeClient
     private let state = Mutex(State())
 
-    init(_ url: String, id: NodeID = NodeID(0), options: NodeClientOptions = .test, on loop: (any EventLoop)? = nil) throws {
+    init(
+        _ url: String, id: NodeID = NodeID(0), options: NodeClientOptions = .test, on loop: (any EventLoop)? = nil,
+        in environment: ClientEnvironment = .real
+    ) throws {
         let loop = loop ?? MultiThreadedEventLoopGroup.singleton.next()
-        client = try NodeClient(try NodeEndpoint(url), id: id, options: options, on: loop)
+        client = try NodeClient(try NodeEndpoint(url), id: id, options: options, on: loop, in: environment)
         client.delegate = self
     }
 

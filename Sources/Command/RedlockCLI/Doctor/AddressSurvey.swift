@@ -5,14 +5,15 @@ import RedlockNode
 /// Connections that open together share one DNS answer, and so reach the same server. A client in another process may get the
 /// addresses in another order.
 struct AddressSurvey: Sendable {
-    /// The most addresses that are asked, because each takes an open file.
-    static let limit = 32
+    static let limit = NodeEndpoint.mostAddressesAsked
 
     /// The run id at each address that has answered. Empty if the name has only one address.
     var runIDs: [String: String] = [:]
     /// False if the DNS did not answer in time, the name has more addresses than `limit`, none has answered, or one has refused
     /// the question. An address that is down or silent is usual, as that of IPv6 on many machines.
     var isComplete = true
+
+    var hasSeveralServers: Bool { Set(runIDs.values).count > 1 }
 
     /// The surveys of all nodes, which are made concurrently, in node order.
     static func all(in deployment: Deployment) async -> [AddressSurvey] {

@@ -42,6 +42,7 @@ extension Diagnosis {
             if let fault = node.fault { return Finding(.reachable, .error, fault.detail, Self.remedy(of: fault, on: node)) }
             // Missing ACL permissions and unfit servers are reported by checks of their own.
             guard let fault = node.libraryFault, node.mayLock || !fault.deniesOnlyThisUser, node.refusal == nil else { return nil }
+            if fault.causes.contains(.severalServers), node.addresses.hasSeveralServers { return nil }
             return Finding(
                 .reachable, .error, "responds, but clients cannot use it: \(fault.detail)", Self.remedy(of: fault, on: node))
         }
@@ -121,7 +122,7 @@ extension Diagnosis {
         let unexamined = known.filter { !$0.addresses.isComplete }.map(\.name)
         let doubt = unexamined.isEmpty ? nil : "not all addresses of \(unexamined.joined(separator: ", ")) could be asked"
         return checkEachNode(.distinct, otherwise: summary, doubt: doubt) { node in
-            if Set(node.addresses.runIDs.values).count > 1 {
+            if node.addresses.hasSeveralServers {
                 let addresses = node.addresses.runIDs.keys.sorted().joined(separator: ", ")
                 return Finding(
                     .distinct, .error, "is several servers: different ones respond at the addresses of its name (\(addresses))",
