@@ -54,6 +54,22 @@ extension EndToEnd {
             }
         }
 
+        @Test(arguments: ["~r/* ~redlock.*:r/*", "~r/* ~redlock.[^f]* ~redlock.fence:r/* ~redlock.fence:*:*"])
+        func `doctor and run name the fencing floor that a user lacks`(keys: String) async throws {
+            try await withVotingFleet(1) { fleet, _ in
+                try await fleet[0].perform(["ACL", "SETUSER", "app", "on", ">secret", "&*", "+@all"] + keys.components(separatedBy: " "))
+                let user = program(fleet[0].url.replacing("://", with: "://app:secret@"))
+                let floor = "redlock.fence:redlock.floor"
+                #expect(try await user("doctor", "--json").output.contains("~\(floor)"))
+                let run = try await user("run", "r/1", "--", "true")
+                #expect(run.status == 0 && run.errors.contains(floor), "\(run)")
+
+                try await fleet[0].perform("ACL", "SETUSER", "app", "~\(floor)")
+                #expect(try await !user("doctor", "--json").output.contains(floor))
+                #expect(try await !user("run", "r/1", "--", "true").errors.contains(floor))
+            }
+        }
+
         @Test func `a client certificate is not taken for the default user`() async throws {
             let authority = try await CertificateAuthority()
             let client = try await authority.clientCertificate(days: 30)

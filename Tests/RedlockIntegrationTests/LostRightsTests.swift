@@ -61,6 +61,32 @@ import Testing
         }
     }
 
+    @Test(arguments: [("~r/* ~redlock.*:r/*", true, 1), ("~r/* ~redlock.*:r/*", false, 0), ("~*", true, 0)])
+    func `a user that needs the fencing floor and may not read it is warned once`(keys: String, fences: Bool, warnings: Int) async throws {
+        try await withRedisFleet(3, .init(extra: ["user locks on >secret \(keys) &* +@all"])) { fleet in
+            let log = RecordedLog()
+            var configuration = RedlockConfiguration.test(fleet.urls.map { $0.replacing("//", with: "//locks:secret@") })
+            configuration.fencing = fences
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            for name in ["r/1", "r/2", "r/3"] { try await redlock.withLock(name) {} }
+            await redlock.shutdown()
+            try await eventually("the warning") { log.count("a node denies the fencing floor") == warnings }
+        }
+    }
+
+    @Test func `a user that loses the fencing floor is warned after its next sweep`() async throws {
+        try await withRedisServer(.init(extra: ["user locks on >secret ~* &* +@all"])) { server in
+            let log = RecordedLog()
+            let configuration = RedlockConfiguration.test([server.url.replacing("//", with: "//locks:secret@")])
+            let redlock = try Redlock(configuration: configuration, logger: log.logger)
+            try await redlock.withLock("r/1") {}
+            try await server.perform("ACL", "SETUSER", "locks", "resetkeys", "~r/*", "~redlock.*:r/*")
+            try await redlock.withLock("r/2") {}
+            try await eventually("the warning") { log.count("a node denies the fencing floor") == 1 }
+            await redlock.shutdown()
+        }
+    }
+
     @Test func `a user that may no longer release its locks is warned of once`() async throws {
         try await withUser { server, _ in
             let log = RecordedLog()

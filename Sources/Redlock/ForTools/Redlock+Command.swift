@@ -13,12 +13,13 @@ extension Redlock {
     }
 
     /// Calls `report`, on the client's thread, with each warning about a node that has connected, and with whether that
-    /// node has evicted keys. No node is asked.
+    /// node has evicted keys. No node is asked. A denial of the fencing floor is reported when it arrives.
     package func reportWarnings(to report: @escaping @Sendable (NodeEndpoint, NodeWarning, _ hasEvicted: Bool) -> Void) {
         runtime.coordinators[0].onLoop { state in
             for node in state.nodeGroup.nodes {
                 for warning in node.serverWarnings { report(node.endpoint, warning, node.evictionRisk?.hasEvicted == true) }
             }
+            state.nodeGroup.floorCheck.observe { report($0.node, $0.warning, false) }
         }
     }
 

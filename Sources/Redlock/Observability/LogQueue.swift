@@ -17,6 +17,8 @@ final class LogQueue: Sendable {
     private let queue: SerialUserQueue?
     /// The number of messages that are queued or being logged.
     private let pendingCount = Atomic<Int>(0)
+    /// The messages that `warnOnce` has logged.
+    private let warned = Mutex<Set<String>>([])
 
     init(_ logger: Logger) {
         let logsInPlace = (logger.handler as? any RecordingLogHandler)?.logsInPlace == true
@@ -45,6 +47,12 @@ final class LogQueue: Sendable {
             self.pendingCount.subtract(1, ordering: .releasing)
         }
         if let queue { queue.run(deliver) } else { deliver() }
+    }
+
+    /// Logs a warning unless one of the client's coordinators has logged the same message before.
+    func warnOnce(_ message: Logger.Message, node: NodeEndpoint, reason: String) {
+        guard warned.withLock({ $0.insert(message.description).inserted }) else { return }
+        log(.warning, message, node: node, reason: reason)
     }
 
     /// Waits until the handler has the queued messages, but only briefly, because it may be blocked. Ignores cancellation.

@@ -54,11 +54,12 @@ extension NodeLink {
 
     /// Sends a script that nobody waits for, if the link is up. Unlike an awaited command, it doesn't hasten the replacement of a
     /// silent connection, so a crowd of waiting clients doesn't reconnect to a server that is only slow.
-    package func sendRoutineScript(_ command: [[UInt8]]) {
+    package func sendRoutineScript(_ command: [[UInt8]], then handleReply: @escaping (RESPValue) -> Void = { _ in }) {
         eventLoop.assertInEventLoop()
         guard let connection, isUp else { return }
         let resendIfMissing: (RESPValue) -> Void = { [weak self] reply in
-            for withSource in ScriptFallback([command], replies: [reply]).remaining { self?.sendRoutineScript(withSource) }
+            guard let withSource = ScriptFallback([command], replies: [reply]).remaining.first else { return handleReply(reply) }
+            self?.sendRoutineScript(withSource, then: handleReply)
         }
         connection.writeCommands([command], as: .query(resendIfMissing))
     }

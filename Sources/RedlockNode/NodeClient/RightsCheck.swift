@@ -109,4 +109,7 @@ extension RESPValue {
     var denial: String? {
         if case .error(let text) = self, NodeFault.indicatesDenial(text) { text } else { nil }
     }
+
+    /// Whether this error says that the user's ACL denies a key, and not the command.
+    package var deniesKey: Bool { denial.map(NodeFault.deniesKey) ?? false }
 }

@@ -2,7 +2,7 @@
 package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
     /// What the warning is about.
     package enum Topic: Hashable, Sendable {
-        case replication, eviction, uptime, persistence, mode, certificate, throwaway
+        case replication, eviction, uptime, persistence, mode, certificate, throwaway, fencing
     }
 
     package let topic: Topic
@@ -34,6 +34,13 @@ package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
     static let quarantineOff = NodeWarning(
         .persistence, risk: "can grant a lock twice if it restarts, because the quarantine is off",
         remedy: "turn the quarantine on, \(SharedSettings.inAllClients)")
+
+    /// The warning about a user that may not read the fencing floor, whose key is `key`.
+    package static func deniedFloor(_ key: String) -> NodeWarning {
+        NodeWarning(
+            .fencing, risk: "does not let this user read \(key), so fencing tokens can decrease if its clock falls behind",
+            remedy: "allow the user to read and write that key")
+    }
 
     package var description: String { "\(risk); \(remedy)" }
 }

@@ -22,8 +22,11 @@ struct ACLAdvice {
         // Redis splits a line of its ACL file at spaces, and takes quotes and backslashes there literally.
         let aclFile = commands.utf8.contains(UInt8(ascii: "\"")) ? "the ACL file (there without the quoting)" : "the ACL file"
         let prefix = lacks("~*") ? "if the clients have a prefix, give it to doctor too; otherwise " : ""
-        return node.onEachServer(
+        let grant = node.onEachServer(
             "\(prefix)\(commands); add the same rights to `user \(user)` in redis.conf or \(aclFile), because a restart undoes the command")
+        // An operator who has limited the user on purpose ignores that advice.
+        guard let floor = missing.compactMap(\.floorPattern).first else { return grant }
+        return "\(grant); a user that may lock only some names still needs \(Self.text(of: [floor])), or its fencing tokens can decrease"
     }
 
     private var user: String { node.user.map { Quoting.redisWord($0.utf8) } ?? "USER" }

@@ -10,6 +10,8 @@ struct ACLPermission: Sendable, Hashable {
     var isUnknown = false
     /// The rules for the commands and patterns of all attempts that were denied for lack of this permission.
     var companions: [String] = []
+    /// The pattern for the fencing floor alone, if the user may not use the floor, and `grant` covers it.
+    var floorPattern: String?
 
     var isPattern: Bool { grant.hasPrefix("~") || grant.hasPrefix("&") }
 
@@ -22,6 +24,8 @@ struct ACLPermission: Sendable, Hashable {
         case reloading = "Holders can lose their locks when the server forgets its scripts, as after SCRIPT FLUSH."
         case waiting = "Clients cannot wait in FIFO order there, so some may wait much longer than others."
         case sharing = "Locks cannot be acquired in shared mode there."
+        case sweeping =
+            "Fencing counters stay for minutes there. Unless the user may read the floor, tokens can decrease if the clock falls behind."
         case addressing = "Clients cannot see which kind of address the Cluster prefers, and may not reach a new primary."
         case detectingLosses =
             "Clients miss flushes there, and evictions from before they connected, so two clients can hold one lock."
@@ -70,6 +74,8 @@ struct ACLProbe: Sendable {
     private static let listeningChannel = "\(LockKey.handoverChannelPrefix)doctor.listens"
 
     private let database: Int
+    /// The patterns for all fencing counters, and for the floor among them.
+    private var fencePatterns: (counters: String, floor: String)?
 
     private init(attempts: [Attempt]) {
         self.attempts = attempts
@@ -91,6 +97,7 @@ struct ACLProbe: Sendable {
         let queue = key.waitQueueName
         let requests = key.queuedRequestsName
         let readers = key.readersName
+        let floor = LockKey.floor(of: prefix).fenceName
         let value = "redlock-doctor"
         let ttl = "1000"
         let channel = "\(LockKey.handoverChannelPrefix)doctor"
@@ -100,15 +107,17 @@ struct ACLProbe: Sendable {
         let intactMarker = IntactMarkerProbe(prefix: prefix, usesScripts: usesScripts)
 
         // Redis allows no space in an ACL rule, even in quotes, so the pattern matches it with a wildcard.
-        func keys(_ beginning: StaticString = "") -> String {
-            let pattern = "\(beginning)\(prefix)".asPattern.replacingBytes(of: " ", with: "?")
+        func rule(for name: String) -> String {
+            let pattern = name.asPattern.replacingBytes(of: " ", with: "?")
             return
-                "~\(voter.map { pattern.replacingBytes(of: $0.firstTag, with: ClusterVoter.tagPattern, maxReplacements: 1) } ?? pattern)*"
+                "~\(voter.map { pattern.replacingBytes(of: $0.firstTag, with: ClusterVoter.tagPattern, maxReplacements: 1) } ?? pattern)"
         }
+        func keys(_ beginning: StaticString = "") -> String { rule(for: "\(beginning)\(prefix)") + "*" }
+        fencePatterns = (counters: keys(LockKey.fencePrefix), floor: rule(for: floor))
         let patterns = [
             name: keys(), probeLock.key.name: keys(), fence: keys(LockKey.fencePrefix), queue: keys(LockKey.waitQueuePrefix),
             probeLock.key.fenceName: keys(LockKey.fencePrefix), requests: keys(LockKey.queuedRequestsPrefix),
-            readers: keys(LockKey.readersPrefix),
+            readers: keys(LockKey.readersPrefix), floor: rule(for: floor),
             broken: keys(LockKey.forcedReleasePrefix), intactMarker.key: keys(),
             admitted: "~\(admitted)*", termMarker: "~\(admitted):*", channel: Self.channels,
         ]
@@ -126,6 +135,8 @@ struct ACLProbe: Sendable {
             for script in LockScripts.all { attempt(.locks, ["SCRIPT", "LOAD", script.source]) }
         }
         for step in probeLock.steps { attempt(step.purpose, step.command) }
+        // Like a sweep, this script declares the floor, and so needs the permission to read and write it. It changes nothing.
+        if usesScripts, usesFencing { attempt(.sweeping, KnownLocks.Lock(LockKey(floor), isFenced: false).probe(usesScripts: true)) }
         // The scripts for fencing tokens, terms, wait queues and readers read the clock.
         let scriptPurposes: [ACLPermission.Purpose] = usesScripts ? [.waiting, .sharing] : []
         let needsClock = usesScripts && usesFencing || discovery != nil
@@ -219,7 +230,23 @@ struct ACLProbe: Sendable {
                 if fault.kind != .denied { writeFault = fault }
             }
         }
-        return (missing, writeFault)
+        return (settlingFloor(in: missing), writeFault)
+    }
+
+    /// Folds the floor's pattern into that for all fencing counters, if the user lacks both.
+    private func settlingFloor(in missing: [ACLPermission]) -> [ACLPermission] {
+        guard let fencePatterns, let floor = missing.firstIndex(where: { $0.grant == fencePatterns.floor }) else { return missing }
+        var missing = missing
+        if let counters = missing.firstIndex(where: { $0.grant == fencePatterns.counters }) {
+            missing[counters].floorPattern = fencePatterns.floor
+            missing.remove(at: floor)
+        } else {
+            // The advice leaves out the patterns that `~*` covers.
+            if let allKeys = missing.firstIndex(where: { $0.grant == "~*" }) { missing[allKeys].floorPattern = fencePatterns.floor }
+            // A selector must also allow the commands that the scripts run on the floor.
+            missing[floor].companions += ["+get", "+set", "+pexpire"]
+        }
+        return missing
     }
 }
 

@@ -4,7 +4,7 @@ import RedlockNode
 extension NodeWarning {
     /// Whether `run` and `status` show the warning. They are run again and again, so they show only those that a user can
     /// turn off. `doctor` shows all.
-    var isShownByCommands: Bool { acceptance != nil || [.eviction, .throwaway, .persistence].contains(topic) }
+    var isShownByCommands: Bool { acceptance != nil || [.eviction, .throwaway, .persistence, .fencing].contains(topic) }
 }
 
 extension Deployment {

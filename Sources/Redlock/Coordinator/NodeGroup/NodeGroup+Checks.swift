@@ -47,6 +47,7 @@ extension NodeGroup {
 
     /// Remembers a lock that the user may take. A node that seemed to deny all locks is judged again.
     mutating func recordGrant(of kind: NodeTicket.Kind, for key: LockKey, by id: NodeID) {
+        if kind.isFenced { floorCheck.recordFencedGrant(by: nodes[id.index]) }
         let wasDenying = !health.votingNodes.contains(id) && nodes[id.index].deniesLocks
         guard wasDenying || !knownLocks.isFull else { return }
         let lock = KnownLocks.Lock(key, isFenced: kind.isFenced)

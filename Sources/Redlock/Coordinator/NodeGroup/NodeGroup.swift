@@ -46,6 +46,7 @@ struct NodeGroup {
     private(set) var clockReadings = Throttle(interval: .seconds(1))
     let peers: PeerWatch
     var knownLocks: KnownLocks
+    let floorCheck: FloorCheck
     /// How often denied requests lead to a check of the user's permissions.
     var rightsChecks = Throttle(interval: .milliseconds(250))
     /// How often refused requests lead to a probe of the nodes that have rejected writes.
@@ -75,6 +76,7 @@ struct NodeGroup {
         handovers = HandoverSubscription(id: coordinator.id)
         let probeKey = "\(settings.keyPrefix)redlock.probe:\(String(coordinator.id, radix: 16))"
         knownLocks = KnownLocks(probeKey: probeKey, fencesByDefault: settings.fencing)
+        floorCheck = FloorCheck(keyPrefix: settings.keyPrefix, logger: coordinator.logger)
     }
 
     /// Stops waiting for connections and reporting the nodes' health, because the client is shutting down.
@@ -120,11 +122,15 @@ struct NodeGroup {
         batch.clear()
     }
 
-    /// Lets the nodes replace the fencing counters of these locks with the floor. Nobody needs the replies.
+    /// Lets the nodes replace the fencing counters of these locks with the floor. No call waits for the replies.
     func sweepCounters(of locks: [LockKey]) {
         let command = LockScripts.sweep(
             locks, keyPrefix: configuration.settings.keyPrefix, fences: configuration.fences, hint: coordinator.environment.wallClock())
-        for node in nodes where node.acceptsLeaseRequests { node.link.sendRoutineScript(command) }
+        for node in nodes where node.acceptsLeaseRequests {
+            node.link.sendRoutineScript(command) { [floorCheck] reply in
+                if reply.deniesKey { floorCheck.ask(node) }
+            }
+        }
     }
 
     // MARK: Health
