@@ -7,7 +7,8 @@ import Testing
 extension EndToEnd {
     @Suite("A cron run that stalls before its command starts", .takesTurns, .timeLimit(.minutes(3)))
     struct CronStallTests {
-        private static let options = ["run", "job", "--ttl", "4s", "--try", "--on-held", "0", "--once-per", "1h", "--"]
+        /// With `--once-per`, the lease lasts as long as `--max-ttl` allows.
+        private static let options = ["run", "job", "--max-ttl", "4s", "--try", "--on-held", "0", "--once-per", "1h", "--"]
 
         /// After the stall, the key is still there, but too little of the lease is left for the command.
         @Test(arguments: ["redlock.job:", " started "])

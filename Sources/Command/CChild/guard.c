@@ -203,12 +203,14 @@ static _Noreturn void watch(struct child_run *run) {
     }
 }
 
+static bool report(int result, int error) { return write(result, &error, sizeof error) == sizeof error; }
+
 /// Tells `redlock` why the command has not started.
-static _Noreturn void fail(int result, int error) { _exit(write(result, &error, sizeof error) == sizeof error ? 127 : 126); }
+static _Noreturn void fail(int result, int error) { _exit(report(result, error) ? 127 : 126); }
 
 /// - Parameters:
 ///   - lifeline: a pipe that ends when `redlock` is gone.
-///   - result: a pipe for an errno value. A successful exec closes it.
+///   - result: a pipe for errno values. It gets 0 just before the exec, which closes it on success.
 static _Noreturn void become_guard(
     struct child_run *run, const char *path, char **arguments, char **environment, unsigned ignored, int lifeline, int result) {
     own_run = run;
@@ -232,7 +234,8 @@ static _Noreturn void become_guard(
         for (char byte; read(gate[0], &byte, 1) < 0 && errno == EINTR;) {}
         if (getppid() != run->guard) fail(result, EAGAIN);
         // `redlock` may have stalled since the grant.
-        if (run->needs_lock && child_now() >= run->deadline) fail(result, ENOLCK);
+        if (run->needs_lock && child_now() >= run->deadline - run->grace) fail(result, ENOLCK);
+        report(result, 0);
         fail(result, child_execute(path, arguments, environment, run->redlock));
     }
     setpgid(command, command);
@@ -260,9 +263,11 @@ static int start_guard(struct child_run *run, const char *path, char **arguments
     if (guard < 0) error = errno;
     close(result[1]);
     if (guard > 0) {
-        while (read(result[0], &error, sizeof error) < 0 && errno == EINTR) {}
-        // Somebody has killed the guard.
-        if (!error && run->command == 0) error = EAGAIN;
+        const int no_report = -1;
+        error = no_report;
+        for (ssize_t count; (count = read(result[0], &error, sizeof error)) > 0 || (count < 0 && errno == EINTR);) {}
+        // Either the guard has reached its deadline and killed the command before the exec, or somebody has killed one of the two.
+        if (error == no_report) error = run->has_acted ? ENOLCK : EAGAIN;
         if (error) {
             kill(guard, SIGKILL);
             while (waitpid(guard, NULL, 0) < 0 && errno == EINTR) {}

@@ -71,7 +71,7 @@ struct child_orders {
 ///   - arguments: the argv, preceded by one spare element that is needed to run a script without a shebang line.
 ///   - ignored: a bit mask, in which bit N stands for signal N.
 ///   - needs_lock: false if the program may outlive the lock, so that the guard never ends it.
-/// - Returns: 0 or an errno value, which is ENOLCK if the deadline of the orders has passed.
+/// - Returns: 0 or an errno value, which is ENOLCK if the orders leave no time for the program.
 int child_start(
     const char *path, char **arguments, char **environment, unsigned ignored, bool needs_lock, struct child_orders orders,
     struct child_run **run);
