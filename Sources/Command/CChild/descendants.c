@@ -39,7 +39,7 @@ bool child_lists_children(void) {
     return file >= 0;
 }
 
-bool child_read_children(pid_t process, pid_t thread, struct child_list *children) {
+static bool read_list(pid_t process, pid_t thread, struct child_list *children) {
     int file = open_children(process, thread);
     if (file < 0) return is_gone(errno);
     char text[4096];
@@ -55,9 +55,8 @@ bool child_read_children(pid_t process, pid_t thread, struct child_list *childre
     return is_whole;
 }
 
-/// Each thread has its own list.
-static bool read_all_children(const struct child_process *row, struct child_list *children) {
-    if (row->threads <= 1) return child_read_children(row->pid, row->pid, children);
+bool child_read_children(const struct child_process *row, struct child_list *children) {
+    if (row->threads <= 1) return read_list(row->pid, row->pid, children);
     char path[32];
     snprintf(path, sizeof path, "/proc/%d/task", row->pid);
     DIR *folder = opendir(path);
@@ -65,7 +64,7 @@ static bool read_all_children(const struct child_process *row, struct child_list
     bool is_whole = true;
     for (struct dirent *entry; (entry = readdir(folder));) {
         pid_t thread = atoi(entry->d_name);
-        if (thread > 0) is_whole &= child_read_children(row->pid, thread, children);
+        if (thread > 0) is_whole &= read_list(row->pid, thread, children);
     }
     closedir(folder);
     return is_whole;
@@ -92,7 +91,7 @@ static void add(struct walk *walk, pid_t process) {
 /// Adds the children of a row, and returns whether it has any.
 static bool add_children(struct walk *walk, int index) {
     struct child_list children = {0};
-    walk->has_failed |= !read_all_children(&walk->table.rows[index], &children);
+    walk->has_failed |= !child_read_children(&walk->table.rows[index], &children);
     for (int child = 0; child < children.count; child++) add(walk, children.numbers[child]);
     free(children.numbers);
     return children.count > 0;
@@ -124,8 +123,8 @@ struct child_table child_read_descendants(pid_t other) {
 
 bool child_lists_children(void) { return false; }
 
-bool child_read_children(pid_t process, pid_t thread, struct child_list *children) {
-    (void)process, (void)thread, (void)children;
+bool child_read_children(const struct child_process *row, struct child_list *children) {
+    (void)row, (void)children;
     return false;
 }
 

@@ -165,8 +165,8 @@ struct child_list {
 /// Whether the kernel lists the children of each thread. Linux does if it was built with CONFIG_PROC_CHILDREN.
 bool child_lists_children(void);
 
-/// Appends the children of a thread. Returns false if the thread exists, but its list cannot be read.
-bool child_read_children(pid_t process, pid_t thread, struct child_list *children);
+/// Appends the children of all threads of a process. Returns false if a thread exists, but its list cannot be read.
+bool child_read_children(const struct child_process *row, struct child_list *children);
 
 /// Like `child_read_table`, but without any other process, and in no order. `rows` is null if the system does not allow that.
 struct child_table child_read_descendants(pid_t other);

@@ -3,8 +3,8 @@
 // Both are orphans in another session, and no signal tells of an adoption. So an orphan is *settled*, and counts as having detached on
 // purpose, once the guard has seen it twice.
 //
-// SIGPIPE needs no such wait. It kills only the command, as in `redlock run … | grep -q started`, so it makes orphans only of the command's
-// own children. The guard remembers those, and settles all other orphans at once.
+// SIGPIPE needs no such wait. It kills one writer at a time, as in `redlock run … | grep -q started`, so the command's death makes orphans
+// only of its own children. The guard remembers those. All other orphans had lost their parents before, and are settled at once.
 #include "internal.h"
 
 #include <stdlib.h>
@@ -13,24 +13,33 @@
 /// A child of the command counts as a step after this many looks. A younger one may be a server that was just started with `setsid … &`.
 enum { LOOKS_AT_STEP = 3 };
 
+/// Each thread has its own list of children, and reading those of a large server at every look would cost too much.
+enum { THREAD_LIMIT = 32 };
+
 /// The command's children at the latest looks, the oldest first.
-static struct child_list steps[LOOKS_AT_STEP];
-/// Set if the command may have had children that `steps` lacks.
-static bool has_unknown_steps;
+static struct look {
+    struct child_list steps;
+    bool has_failed;
+} looks[LOOKS_AT_STEP];
+
+static struct child_list read_orphans(struct child_run *run) {
+    struct child_list orphans = {0};
+    child_read_children(&(struct child_process){.pid = run->guard, .threads = 1}, &orphans);
+    return orphans;
+}
 
 static void sight(struct child_run *run, pid_t child) {
     if (child < PID_LIMIT && run->sightings[child] < SETTLED) run->sightings[child]++;
 }
 
 static void remember_steps(struct child_run *run) {
-    struct child_list latest = {0};
+    struct look latest = {0};
     struct child_process command;
-    // Reading a list for each thread would cost too much for a large server.
-    bool has_one_thread = child_read_process(run->command, &command) && command.threads <= 1;
-    has_unknown_steps = !has_one_thread || !child_read_children(run->command, run->command, &latest);
-    free(steps[0].numbers);
-    memmove(steps, steps + 1, sizeof steps - sizeof *steps);
-    steps[LOOKS_AT_STEP - 1] = latest;
+    bool is_cheap = child_read_process(run->command, &command) && command.threads <= THREAD_LIMIT;
+    latest.has_failed = !is_cheap || !child_read_children(&command, &latest.steps);
+    free(looks[0].steps.numbers);
+    memmove(looks, looks + 1, sizeof looks - sizeof *looks);
+    looks[LOOKS_AT_STEP - 1] = latest;
 }
 
 int child_sight_orphans(struct child_run *run) {
@@ -43,21 +52,19 @@ int child_sight_orphans(struct child_run *run) {
         free(table.rows);
         return 10 * TICK;
     }
-    struct child_list orphans = {0};
-    child_read_children(run->guard, run->guard, &orphans);
+    struct child_list orphans = read_orphans(run);
     for (int index = 0; index < orphans.count; index++) sight(run, orphans.numbers[index]);
     free(orphans.numbers);
-    if (!has_unknown_steps) remember_steps(run);
+    remember_steps(run);
     return TICK;
 }
 
 void child_settle_orphans_after_broken_pipe(struct child_run *run) {
-    if (has_unknown_steps || !child_lists_children()) return;
-    struct child_list orphans = {0};
-    child_read_children(run->guard, run->guard, &orphans);
+    if (looks[0].has_failed || !child_lists_children()) return;
+    struct child_list orphans = read_orphans(run);
     for (int index = 0; index < orphans.count; index++) {
         pid_t orphan = orphans.numbers[index];
-        if (!child_contains(steps[0].numbers, steps[0].count, orphan)) run->sightings[orphan] = SETTLED;
+        if (!child_contains(looks[0].steps.numbers, looks[0].steps.count, orphan)) run->sightings[orphan] = SETTLED;
     }
     free(orphans.numbers);
 }
