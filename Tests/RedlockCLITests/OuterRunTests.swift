@@ -54,16 +54,22 @@ struct OuterRunTests {
         try await expect([("\(Self.outer) \(option) -- sh -c 'export -p >saved'; . ./saved; \(daemon)", "x")])
     }
 
-    @Test func `a daemon does not lose the prefix of the host's file on that file's server`() async throws {
-        let host = #"echo 'prefix: host' >host.yaml; REDLOCK_CONFIG=host.yaml $R run deploy -- sh -c 'export -p >saved'; . ./saved"#
-        let daemon = #"echo "nodes: ['$SERVER']" >own.yaml; $R run x --config own.yaml -- true; echo $?"#
-        try await expect([("\(host); SERVER=$A; \(daemon)", "64"), ("\(host); SERVER=$B; \(daemon)", "0")])
+    @Test func `the prefix of the host's file is not lost, whatever the outer run's servers`() async throws {
+        let files = #"echo "{nodes: ['$A'], prefix: host}" >host.yaml; echo "nodes: ['$A']" >own.yaml"#
+        let outer = "\(files); env -u REDLOCK_NODES REDLOCK_CONFIG=host.yaml $R run deploy"
+        let inner = "$R run x --config own.yaml -- true; echo $?"
+        try await expect([
+            ("\(outer) --node $B -- \(inner)", "64"), ("\(outer) -- sh -c 'export -p >saved'; . ./saved; \(inner)", "64"),
+            ("\(outer) --pass-nodes -- $R run x --config b.yaml -- ./keys $B", "x"),
+        ])
     }
 
     @Test func `a run's state is known only where its pid means the same`() {
         #expect(RunProcess().readState() == .running)
         #expect(RunProcess(start: 1).readState() == .ended)
-        #expect(RunProcess(scope: "another container").readState() == .unknown)
+        #expect(RunProcess(namespaces: "another container").readState() == .unknown)
+        #expect(RunProcess(machine: "another machine", boot: "another boot").readState() == .unknown)
+        #expect(RunProcess(boot: "an earlier boot").readState() == (RunProcess().machine.isEmpty ? .unknown : .ended))
     }
 
     @Test func `a command that cannot see the run refuses to choose between two locks`() throws {

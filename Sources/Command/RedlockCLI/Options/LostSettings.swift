@@ -27,10 +27,9 @@ enum LostSettings {
     }
 
     /// Why a run must not go on with the defaults of shared settings; nil if it may.
-    ///
-    /// - Parameter replacesFile: whether `--config` is given, so that the file of REDLOCK_CONFIG would not have applied.
-    static func error(about removed: RemovedVariables, in settings: Settings, replacesFile: Bool) -> String? {
-        let hidden = unsetKeys(in: settings).filter { removed.contains(sharedKey: $0) || !replacesFile && removed.contains(fileKey: $0) }
+    static func error(about removed: RemovedVariables, in settings: Settings) -> String? {
+        // The file of REDLOCK_CONFIG counts even with `--config`, because the command may use that file's servers (``ReplacedFile``).
+        let hidden = unsetKeys(in: settings).filter { removed.contains(sharedKey: $0) || removed.contains(fileKey: $0) }
         // `--pass-nodes` only restores the variables for a command with its own nodes. Any other command would get the options too.
         guard !hidden.isEmpty, settings.nodes != nil else { return differenceFromOuterRun(removed, in: settings) }
         return fallback(on: hidden, remedy: "add --pass-nodes to each outer run, or ")
@@ -39,13 +38,11 @@ enum LostSettings {
     /// Describes the defaults that this run would use on the servers of an outer run that has other values. Only the user knows
     /// whether the command belongs with that run, or with direct calls of itself.
     private static func differenceFromOuterRun(_ removed: RemovedVariables, in settings: Settings) -> String? {
-        // The file of REDLOCK_CONFIG has other clients, which remain when the run has ended.
-        let hasEnded = settings.outer?.state == .ended
-        let keys = unsetKeys(in: settings).filter { removed.contains(keyOfRun: $0) && (!hasEnded || removed.contains(fileKey: $0)) }
-        guard !keys.isEmpty else { return nil }
+        let keys = unsetKeys(in: settings).filter(removed.contains(keyOfRun:))
+        guard !keys.isEmpty, settings.outer?.state != .ended else { return nil }
         guard settings.nodes != nil else {
-            return "this command has no nodes; if it also runs on its own, give it --node or --config; "
-                + "otherwise, --pass-nodes on the outer `redlock run` gives it that run's nodes and \(keys.joined(separator: ", "))"
+            return "this command has no nodes; add --pass-nodes to the outer `redlock run` to pass on its nodes and "
+                + "\(keys.joined(separator: ", ")); if this command also runs on its own, give it --node or --config as well"
         }
         return settings.outer?.run.mayShareServer(with: settings) == false ? nil : fallback(on: keys, remedy: "")
     }

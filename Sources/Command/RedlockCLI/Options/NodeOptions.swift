@@ -93,7 +93,7 @@ struct NodeOptions: ParsableArguments, Sendable {
     func refuseLostSettings(in settings: Settings) throws {
         let environment = settings.environment
         let removed = RemovedVariables(in: environment)
-        if let error = LostSettings.error(about: removed, in: settings, replacesFile: config != nil) { throw ValidationError(error) }
+        if let error = LostSettings.error(about: removed, in: settings) { throw ValidationError(error) }
         guard config != nil else { return }
         let replaced = ReplacedFile(ConfigurationReader(defaultFileIn: environment).outline(), in: environment)
         if let error = replaced.error(for: settings) { throw ValidationError(error) }
