@@ -151,7 +151,7 @@ extension EndToEnd {
             try await withRedisFleet(3) { fleet in
                 let program = Program(trusting: fleet.urls)
                 // The last value is a checksum, or a lock of redis-py.
-                for value in ["", #"{"total": 120}"#, Self.token] {
+                for value in ["", #"{"total": 120}"#, "\(Self.token)  report.pdf", Self.token] {
                     try await fleet[0].perform("SET", "x", value)
                     let refused = try await program("release", "x", "--force", "--yes")
                     #expect(refused.status == 75 && refused.text.contains("set a key prefix"), "\(refused)")

@@ -54,7 +54,9 @@ struct LockSnapshot: Sendable, Hashable {
     /// shows that it is ours. A bare token shows nothing, because a checksum has the same form.
     var mayBeData: Bool {
         guard case .held(let value, nil) = state else { return false }
-        return !isShared && state.cooldown == nil && LockValue(value).name == nil
+        // md5sum prints its checksum, a space, and then another space or `*`.
+        let hasHolderName = LockValue(value).name?.first.map { !" *".contains($0) } ?? false
+        return !isShared && state.cooldown == nil && !hasHolderName
     }
 }
 
