@@ -39,7 +39,7 @@ package struct NodeWarning: Hashable, Sendable, CustomStringConvertible {
     package static func deniedFloor(_ key: String) -> NodeWarning {
         NodeWarning(
             .fencing, risk: "does not let this user read \(key), so fencing tokens can decrease if its clock falls behind",
-            remedy: "allow the user to read and write that key")
+            remedy: "allow all users of this key prefix to read and write that key")
     }
 
     package var description: String { "\(risk); \(remedy)" }

@@ -26,7 +26,8 @@ struct ACLAdvice {
             "\(prefix)\(commands); add the same rights to `user \(user)` in redis.conf or \(aclFile), because a restart undoes the command")
         // An operator who has limited the user on purpose ignores that advice.
         guard let floor = missing.compactMap(\.floorPattern).first else { return grant }
-        return "\(grant); a user that may lock only some names still needs \(Self.text(of: [floor])), or its fencing tokens can decrease"
+        return
+            "\(grant); every user that may lock only some names still needs \(Self.text(of: [floor])), or its fencing tokens can decrease"
     }
 
     private var user: String { node.user.map { Quoting.redisWord($0.utf8) } ?? "USER" }
