@@ -116,6 +116,9 @@ import Testing
         let promotedElsewhere = try primary("dd", after: "ee", bytesRead: 9)
         #expect(Preflight.refusal(of: original, sharingNameWith: [original, promoted]) == nil)
         #expect(Preflight.refusal(of: promoted, sharingNameWith: [original]) == nil)
+        var admitted = promoted
+        admitted.mark = .admitted
+        #expect(Preflight.refusal(of: admitted, sharingNameWith: [original]) != nil)
         #expect(Preflight.refusal(of: original, sharingNameWith: [copy]) != nil)
         #expect(Preflight.refusal(of: original, sharingNameWith: [promoted, promotedElsewhere]) != nil)
     }

@@ -13,9 +13,9 @@ import RedlockCore
 /// Checks that a plain URL's host name resolves to only one primary. Confined to the node's event loop.
 final class AddressCheck {
     /// The wait elapses in timer steps, so that a standstill of this process uses up only one of them.
-    private static let longestStep = Nanoseconds.milliseconds(50)
-    /// How many steps a connection waits for an address that has not accepted the lookup's connection.
+    /// This is how many steps a connection waits for an address that has not accepted the lookup's connection.
     private static let stepsToAccept = 2
+    private static let longestStepToAccept = Nanoseconds.milliseconds(50)
     /// How many steps it waits for an address that has, where a server is probably just slow or far away.
     private static let stepsToAnswer = 8
 
@@ -111,7 +111,8 @@ final class AddressCheck {
 
     private func scheduleStep(_ step: Int) {
         // The whole wait must leave most of the connect timeout to the connection itself.
-        let delay = min(Self.longestStep, link.access.options.connectTimeout / 20)
+        let share = link.access.options.connectTimeout / 20
+        let delay = step <= Self.stepsToAccept ? min(Self.longestStepToAccept, share) : share
         let bound = NIOLoopBound(self, eventLoop: link.eventLoop)
         timer = link.eventLoop.scheduleTask(in: .nanoseconds(delay.count)) { bound.value.finishStep(step) }
     }

@@ -59,15 +59,16 @@ package enum Preflight {
     /// The fault if an independent primary is among the servers at the other addresses of `server`'s host name (C31).
     static func refusal(of server: ServerIdentity, sharingNameWith others: [ServerIdentity]) -> NodeFault? {
         let primaries = others.filter { $0.role == "master" && $0.runID != server.runID }
-        guard primaries.contains(where: { !isFailover(between: server, and: $0) }) else { return nil }
+        let votesAfterPromotion = server.wasReplica && server.isAdmitted
+        guard primaries.contains(where: { votesAfterPromotion || !isFailover(between: server, and: $0) }) else { return nil }
         return NodeFault(
             .unfit,
             "resolves to several independent servers, which would each grant the same lock; "
                 + "use a hostname that resolves to only one server, \(SharedSettings.inAllClients)", causes: [.severalServers])
     }
 
-    /// Whether one of two primaries was promoted from the other's replication history. It then has no vote (C3). A shared history
-    /// alone is not enough, because servers that have loaded copies of one RDB file have that too.
+    /// Whether one of two primaries was promoted from the other's replication history. It then has no vote until it is admitted (C3).
+    /// A shared history alone is not enough, because servers that have loaded copies of one RDB file have that too.
     private static func isFailover(between first: ServerIdentity, and second: ServerIdentity) -> Bool {
         (first.wasReplica || second.wasReplica) && !first.history.knownIDs.isDisjoint(with: second.history.knownIDs)
     }
