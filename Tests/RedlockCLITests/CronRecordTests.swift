@@ -66,7 +66,9 @@ struct CronRecordTests {
         for day in days { line.run(at: day * Self.day) }
         let end = (try #require(days.last) + limit) * Self.day
         #expect(line.row(at: end - 1).state == .unknown && line.row(at: end - 1).problem == nil)
-        #expect(line.row(at: end).state == .overdue && line.row(at: end).remedy?.hasPrefix("check its cron line") == true)
+        #expect(
+            line.row(at: end).state == .overdue
+                && line.row(at: end).remedy?.contains(/^check its cron line.*less often than monthly/) == true)
     }
 
     @Test func `a run that hangs for more than a month is overdue`() throws {

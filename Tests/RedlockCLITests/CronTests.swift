@@ -280,7 +280,7 @@ extension EndToEnd {
                 #expect(copy.status == 75 && copy.errors.contains(/another schedule .*--at 02:00.*own name.*release x/), "\(copy)")
 
                 try await server.perform("DEL", "x")
-                #expect(try await run(at: "03:00").errors.contains("has completed for this period"))
+                #expect(try await run(at: "03:00").errors.contains(/has completed for this period under another --at.*own name/))
 
                 #expect(try await Program(trusting: [server.url])("release", "x", "--force", "--yes").status == 0)
                 for status: Int32 in [0, 75] {

@@ -183,8 +183,10 @@ struct JobRow: Encodable, Sendable {
             snapshot.record?.cron == nil
             ? "start a process that calls `every`, or read the log of one; after its `startWithin`, run \(command("jobs", "--run-now"))"
             : "check its cron line, and cron's mail"
+        let mayBeRare = snapshot.record?.cron != nil && snapshot.record?.dueAtMs == nil
+        let rarity = mayBeRare ? "; a job that runs less often than monthly is overdue until its next run shows that" : ""
         let retire = command("jobs", "--retire")
-        return ("is overdue, although nothing blocks its lock", "\(check); if the job is no longer wanted, run \(retire)")
+        return ("is overdue, although nothing blocks its lock", "\(check)\(rarity); if the job is no longer wanted, run \(retire)")
     }
 
     private func command(_ verb: String, _ option: String) -> String { template.command(verb, job, option) }

@@ -17,6 +17,8 @@ struct CronPeriod: Sendable, Hashable {
     /// Whether `--at` is given. Without it, cron may start an hourly job at any minute.
     private let isStartKnown: Bool
 
+    static let remedyForTwoJobs = "if two jobs have this name, give each its own name"
+
     private static let day = Duration.seconds(86_400)
 
     /// Validates the two options. Returns nil without `--once-per`.

@@ -34,10 +34,11 @@ struct RunRecorder: Sendable {
         if let completion = completions.first, completions.count == runs.count {
             let holder = completion.holder.map { " (\(Escaping.name($0)))" } ?? ""
             let release = request.deployment.commandTemplate.command("release", runs[0].name, "--force")
+            let isOtherLine = period.hasOtherStarts(than: completion.start, at: .milliseconds(completion.beganAtMs))
+            let mistake = isOtherLine ? " under another --at; \(CronPeriod.remedyForTwoJobs); otherwise," : ";"
             let message =
                 "\(request.name) ran at \(TimeText.utc(millisecondsSince1970: completion.beganAtMs))\(holder), "
-                + "and has completed for this period; \(release) lets it run again"
-            let isOtherLine = period.hasOtherStarts(than: completion.start, at: .milliseconds(completion.beganAtMs))
+                + "and has completed for this period\(mistake) \(release) lets it run again"
             throw CommandFailure(status: command.statusIfHeld, messages: isQuiet && !isOtherLine ? [] : [message])
         }
     }

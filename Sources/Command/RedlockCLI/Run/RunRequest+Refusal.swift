@@ -68,7 +68,7 @@ extension RunRequest {
         let job = JobSnapshot(name: lock.resource, record: record, lock: lock, timeMs: timeMs)
         let message =
             "skipped, because \(Escaping.name(lock.resource)) is blocked by a run with another schedule (\(schedule)); "
-            + "if these are two jobs, give each its own name"
+            + CronPeriod.remedyForTwoJobs
         if record.state == .started, job.isHeldByRecordedRun { return message }
         guard lock.verdict.cooldown != nil, !job.hasUnrecordedRun else { return nil }
         let release = deployment.commandTemplate.command("release", lock.resource, "--force")
@@ -107,7 +107,8 @@ extension RunRequest {
             if lock.verdict.hasOverlongCooldown { return summary }
             guard let period, period.isNextStartBlocked(byCooldownOf: left) else { return nil }
             let release = deployment.commandTemplate.command("release", lock.resource, "--force")
-            return "\(summary), beyond its next start; if its schedule has changed, end the cooldown with \(release)"
+            return
+                "\(summary), beyond its next start; \(CronPeriod.remedyForTwoJobs); if its schedule has changed, end the cooldown with \(release)"
         }
     }
 }
