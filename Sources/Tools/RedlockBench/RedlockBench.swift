@@ -14,8 +14,7 @@ struct RedlockBench: AsyncParsableCommand {
             equally. Judge the results by the ratios, not by the absolute values. A missed target changes the exit status only with \
             --strict.
 
-            W4 and PEERS install Python lock libraries into ~/.cache/redlock-bench, unless you pass --quick. W14 runs the redlock \
-            binary in the same directory as this program, so build both with swift build -c release.
+            W4 and PEERS install Python lock libraries into ~/.cache/redlock-bench, unless you pass --quick.
 
             WORKLOADS
             \(Workload.all.map { "  \($0.name)  \($0.title)" }.joined(separator: "\n"))

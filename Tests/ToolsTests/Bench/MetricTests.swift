@@ -9,7 +9,7 @@ import Testing
     func absent() {
         let all = [
             Metric.acquireP50, .acquireP99, .acquireMax, .cycleP50, .clientCPU, .serverCPU, .allocations, .fewestHolds, .mostHolds, .share,
-            .memoryBeyondHealthy, .memoryPerLease, .roundTrips, .elapsed, .peakMemory, .served, .failures, .overlaps,
+            .memoryBeyondHealthy, .memoryPerLease, .served, .failures, .overlaps,
         ]
         for metric in all { #expect(Spread([metric.value(Trial())])?.median == nil, "\(metric.name)") }
         #expect(Metric.rate.value(Trial(cycles: 0, seconds: 1)) == 0)
@@ -30,11 +30,11 @@ import Testing
         #expect(Set(Target.all.map(\.workload)).isSubset(of: Workload.all.map(\.name)))
     }
 
-    @Test("The target for the memory of redlock list accepts 133 MB, and notices 2.7 GB", arguments: [(133, true), (2_700, false)])
-    func listMemory(megabytes: Int, isMet: Bool) {
+    @Test("The target for the memory of a lease accepts 900 bytes, and notices 1,100", arguments: [(900, true), (1_100, false)])
+    func leaseMemory(bytes: Int, isMet: Bool) {
         let bench = Bench(isQuick: false)
-        bench.workload = "W14"
-        bench.report("list of 200,000 locks", [.peakMemory], of: [Trial(memory: megabytes * 1_000_000)])
+        bench.workload = "W6"
+        bench.report("100,000 leases", [.memoryPerLease], of: [Trial(memory: bytes)])
         #expect(Target.all.compactMap { $0.verdict(in: bench.results).isMet } == [isMet])
     }
 

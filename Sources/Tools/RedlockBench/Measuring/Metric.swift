@@ -21,7 +21,6 @@ struct Metric: Sendable {
     static let serverCPU = Metric("servers' CPU/cycle", .microseconds) { $0.perCycle($0.serverCPU) }
     static let serverMemory = Metric("server's memory/cycle", .bytes) { $0.perCycle($0.memory.map(Double.init)) }
     static let allocations = Metric("allocations/cycle", .count) { $0.perCycle($0.allocations.map(Double.init)) }
-    static let roundTrips = Metric("round trips/acquire", .count) { $0.perCycle($0.serverReads.map(Double.init)) }
     /// The smallest number of acquisitions among the tasks that contend for one lock.
     static let fewestHolds = Metric("fewest holds of a task", .count) { $0.holds.min().map(Double.init) ?? .nan }
     /// The largest number of acquisitions among the tasks that contend for one lock.
@@ -40,10 +39,6 @@ struct Metric: Sendable {
     static let extensionServerCPU = Metric("servers' CPU/extension", .microseconds, serverCPU.value)
     static let memoryPerLease = Metric("memory/lease", .bytes) { $0.memory.map(Double.init) ?? .nan }
     static let memoryBeyondHealthy = Metric("memory beyond healthy", .mebibytes) { $0.memory.map { Double($0) / 1_048_576 } ?? .nan }
-
-    // Metrics of a command that runs once in each trial.
-    static let elapsed = Metric("time", .microseconds) { $0.seconds > 0 ? $0.seconds * 1e6 : .nan }
-    static let peakMemory = Metric("peak memory", .mebibytes, memoryBeyondHealthy.value)
 }
 
 extension Trial {

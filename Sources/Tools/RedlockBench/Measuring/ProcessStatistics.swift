@@ -28,12 +28,6 @@ enum ProcessStatistics {
         return max(now - before, 0)
     }
 
-    /// The most memory that a running process has had resident, in bytes; nil where there is no /proc.
-    static func peakResidentBytes(of pid: Int32) -> Int? {
-        let line = text("/proc/\(pid)/status").split(separator: "\n").first { $0.hasPrefix("VmHWM:") }
-        return line.flatMap { Int($0.filter(\.isNumber)) }.map { $0 * 1_024 }
-    }
-
     /// The load average over the last minute; nil where there is no /proc.
     static func load() -> Double? { number(0, in: "/proc/loadavg") }
 

@@ -8,9 +8,7 @@ struct Trial: Sendable, Decodable {
     /// CPU of all servers, in microseconds, if it was measured.
     var serverCPU: Double?
     var allocations: Int?
-    /// How often the server read requests from a socket, if that was counted.
-    var serverReads: Int?
-    /// The growth of resident memory or of a server's `used_memory`, or the peak of a child process, in bytes, if it was measured.
+    /// The growth of resident memory or of a server's `used_memory`, in bytes, if it was measured.
     var memory: Int?
     /// The number of calls that ended with an error, if they were counted.
     var failures: Int?

@@ -45,20 +45,12 @@ struct Target: Sendable {
             Target("W3", "two dead, concurrency 1", .acquireP99, to: "healthy", atMost: 1.2),
             Target("W3", "two dead, concurrency 64", .acquireP99, to: "healthy", atMost: 1.2),
             Target("W3", "one paused, 300,000 cycles", .memoryBeyondHealthy, atMost: 20),
-            Target("W11", "one of three paused, 16 contenders for a lock", .rate, to: "healthy", atLeast: 0.8),
-            Target("W11", "one of three paused, 16 contenders for 4 permits", .rate, to: "healthy", atLeast: 0.8),
             // Many leases.
             Target("W6", "100,000 leases", .memoryPerLease, atMost: 1_000),
             Target("W6", "100,000 leases", .extensionClientCPU, atMost: 10),
             // Handover to the next waiter.
             Target("W5", "held for 20 ms, one waits", .acquireP50, to: "acquire alone, as rarely", atMost: 2),
             Target("W5", "held for 20 ms, one waits", .acquireP99, to: "acquire alone, as rarely", atMost: 3),
-            // New clients.
-            Target("W13", "16 new clients, 1 ms holds", .acquireMax, to: "connecting and later wait", atMost: 1.2),
-            Target("W13", "64 new clients, 1 ms holds", .acquireMax, to: "connecting and later wait", atMost: 1.2),
-            // The redlock command.
-            Target("W14", "list of 200,000 locks", .peakMemory, atMost: 200),
-            Target("W14", "list of 200,000 locks", .elapsed, to: "plain scan", atMost: 2),
             // Other libraries.
             Target("PEERS", "redlock-py, 64 callers", .clientCPU, to: "redlock", atLeast: 10),
             Target("PEERS", "pottery, one caller", .clientCPU, to: "redlock", atLeast: 10),
@@ -73,18 +65,6 @@ struct Target: Sendable {
                 Target("W4", circumstances, .share, atLeast: 0.95),
             ]
         }
-        + failover
-
-    /// The targets for each kind of node that fails over.
-    private static let failover: [Target] = ["one address", "Sentinel", "Cluster", "voters"].flatMap { kind in
-        let (reference, least) = kind == "voters" ? ("three plain", 0.8) : ("plain", 0.9)
-        return [
-            Target("W12", "\(kind), concurrency 1", .rate, to: reference, atLeast: least),
-            Target("W12", "\(kind), concurrency 64", .rate, to: reference, atLeast: least),
-            // The margin is for the requests of replicas, Sentinels and lookups, which can only be estimated.
-            Target("W12", "\(kind), free locks", .roundTrips, atMost: 1.1),
-        ]
-    }
 
     /// A target compared with its measurement. `measured` and `isMet` are nil if the figure is missing.
     struct Verdict: Sendable, Encodable {

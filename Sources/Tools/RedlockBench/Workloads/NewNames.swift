@@ -49,8 +49,8 @@ extension Bench {
             server.append(trial)
             client.append(Trial(memory: ProcessStatistics.residentBytes()))
         }
-        report(kind, [.rate, .serverCPU, Metric("server's memory", .mebibytes, Metric.peakMemory.value)], of: server)
-        report(kind, [Metric("client's memory", .mebibytes, Metric.peakMemory.value)], of: client)
+        report(kind, [.rate, .serverCPU, Metric("server's memory", .mebibytes, Metric.memoryBeyondHealthy.value)], of: server)
+        report(kind, [Metric("client's memory", .mebibytes, Metric.memoryBeyondHealthy.value)], of: client)
     }
 }
 

@@ -1,8 +1,13 @@
+import CommandOutput
 import FaultyLinks
 import NIOCore
 import RedisServers
+import Redlock
+import RedlockNode
 
 extension Bench {
+    private static let keyPrefix = RedlockConfiguration.defaultClusterPrefix
+
     /// W16: one lock gets far more calls than it can serve. Reference: one caller in each client, who never has to give up.
     func overload(on fleet: RedisFleet) async throws {
         for server in fleet.servers { try await server.admit() }
@@ -10,9 +15,8 @@ extension Bench {
         guard !isQuick else { return }
         try await withOneNode { node in
             let query = "?failover=20s"
-            let deployment = Deployment(name: "one address", url: node[0].url + query, primary: node[0])
-            try await admitTerm(of: deployment)
-            try await compareOverload(deployment.name, node, query: query)
+            try await admitTerm(of: node[0], at: node[0].url + query)
+            try await compareOverload("one address", node, query: query)
         }
     }
 
@@ -30,5 +34,28 @@ extension Bench {
             reportBusyLock("\(nodes), \(overloaded.name)", [.rate], of: trials[0], to: trials[1], named: busy.name)
             await shutdownClients()
         }
+    }
+
+    /// Makes a client with the default settings and `keyPrefix`.
+    private func client(of urls: [String]) throws -> Redlock {
+        var configuration = RedlockConfiguration(nodes: urls)
+        configuration.keyPrefix = Self.keyPrefix
+        return try client(configuration)
+    }
+
+    /// Has a client record the node's first term, and ends that term's pause. A new server cannot have lost a lock.
+    private func admitTerm(of primary: RedisServer, at url: String) async throws {
+        _ = try client(of: [url])
+        let deadline = ContinuousClock.now + .seconds(30)
+        while .now < deadline {
+            if let marker = TermMarker(try await primary.cli("GET", TermMarker.key(prefix: Self.keyPrefix))),
+                try await primary.command(TermMarker.command(admitting: marker.term, prefix: Self.keyPrefix)) == "1"
+            {
+                await shutdownClients()
+                return
+            }
+            try await Task.sleep(for: .milliseconds(10))
+        }
+        throw ToolFailure("no client has recorded the term of \(url)")
     }
 }

@@ -23,14 +23,6 @@ struct Workload: Sendable {
         Workload(name: "W8", title: "heap allocations per cycle") { try await $0.allocations(on: $1) },
         Workload(name: "W9", title: "shared locks, two at once, permits") { try await $0.lockTypes(on: $1) },
         Workload(name: "W10", title: "withLock on a free lock, with 1 ms of delay on every link") { try await $0.networkDelay(on: $1) },
-        Workload(
-            name: "W11", title: "three nodes, one paused: free locks, a contended lock, permits",
-            run: { bench, _ in try await bench.oneOfThreePaused() }),
-        Workload(
-            name: "W12", title: "free locks on nodes that fail over: one address, Sentinel, Cluster, voters",
-            run: { bench, _ in try await bench.failoverNodes() }),
-        Workload(name: "W13", title: "the first wait of 16 and 64 new clients that want one lock") { try await $0.firstWait(on: $1) },
-        Workload(name: "W14", title: "redlock list of 200,000 locks") { bench, _ in try await bench.listing() },
         Workload(name: "W15", title: "one busy lock: 16 to 1,000 clients, beside each --peer") { try await $0.oneBusyLock(on: $1) },
         Workload(name: "W16", title: "one overloaded lock, whose callers give up") { try await $0.overload(on: $1) },
         Workload(name: "W17", title: "one node with and without an append-only file") { bench, _ in try await bench.persistence() },

@@ -5,7 +5,7 @@ import Testing
 
 /// Under contention, a semaphore keeps its permits busy, serves each client's calls in order, and sends few commands.
 ///
-/// The load is that of the benchmark W11: 16 tasks of 8 clients compete for 4 permits, and hold each for 1 ms.
+/// In these tests, 16 tasks of 8 clients compete for 4 permits, and hold each for 1 ms.
 @Suite(.takesTurns, .timeLimit(.minutes(5))) struct SemaphoreContentionTests {
     private static let permits = 4
     private static let hold = Duration.milliseconds(1)
