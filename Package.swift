@@ -151,7 +151,7 @@ let package = Package(
             "RedlockChaos",
             dependencies: [
                 "CommandOutput", "FaultyLinks", "RedisServers", "Redlock", "RedlockCore", "RedlockHistory", "RedlockNode",
-                "RedlockSimulation", nioCore, nioPosix, nioSSL, logging, argumentParser,
+                "RedlockSimulation", nioCore, nioPosix, logging, argumentParser,
             ]),
         // The benchmark, and its counter of heap allocations.
         .target(name: "CMallocCount", path: "Sources/Tools/CMallocCount"),

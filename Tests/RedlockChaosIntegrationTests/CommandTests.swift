@@ -114,7 +114,6 @@ import Testing
         arguments: [
             (["simulate", "--seeds", "0"], "--seeds"), (["simulate", "--minutes", "-1"], "--minutes"),
             (["simulate", "--mutant", "none"], "no mutant"), (["explore", "--scope", "none"], "no scope"), (["replay"], "seed"),
-            (["crowd", "--clients", "1"], "--clients"), (["crowd", "--command", "/none"], "no command /none"),
             (["nightly", "--minutes", "0", "--suite", "Quick"], "Argument 5 is invalid for '--suite"),
             (["simulate", "--from", "18446744073709551615"], "--from <number>': write 0 to 9223372036854775807"),
             (["simulate", "--minutes", "nan"], "--minutes"), (["simulate", "--minutes", "inf"], "--minutes"),

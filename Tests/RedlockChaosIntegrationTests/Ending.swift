@@ -128,7 +128,6 @@ extension Ending {
             ("failover --kind address", 3, "by SIGTERM"), ("suite quick", 3, "by SIGTERM"), ("heirs --minutes 60", 3, "by SIGTERM"),
             ("simulate --minutes 60 --json", 143, #"{"interrupted":"SIGTERM","from":1,"#), ("simulate --mutants", 143, "mutants caught"),
             ("explore", 143, " scopes, "), ("nightly", 143, "not run"), ("baseline", 143, "some were not run"),
-            ("once --rounds 1000000", 143, "by SIGTERM"), ("crowd --clients 2 --stall 20s", 143, "unknown: "),
         ]
         return underTimeout
             + others.map { Ending(name: $0.line, arguments: words($0.line), event: .signal(SIGTERM), status: $0.status, words: $0.words) }

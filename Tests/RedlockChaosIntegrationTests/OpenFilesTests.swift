@@ -16,7 +16,7 @@ import Testing
     }
 
     @Test(arguments: [
-        "redlock-chaos run", "redlock-chaos failover --kind address", "redlock-chaos test --check true -- true", "redlock-chaos once",
+        "redlock-chaos run", "redlock-chaos failover --kind address", "redlock-chaos test --check true -- true",
         "redlock-chaos baseline", "redlock-bench --quick",
     ])
     func `a hard limit that is too low is refused`(commandLine: String) async throws {

@@ -26,16 +26,15 @@ struct RedlockChaos: AsyncParsableCommand {
             """,
         version: Redlock.version,
         subcommands: [
-            TestCommand.self, Run.self, FailoverCommand.self, Suite.self, Once.self, CrowdCommand.self, Baseline.self, Simulate.self,
-            Replay.self, Explore.self, HeirsCommand.self, Nightly.self, ClientCommand.self, OnceClient.self,
+            TestCommand.self, Run.self, FailoverCommand.self, Suite.self, Baseline.self, Simulate.self, Replay.self, Explore.self,
+            HeirsCommand.self, Nightly.self, ClientCommand.self,
         ])
 
     static func main() async {
-        // The harness's own child processes have nothing to report.
-        let children = [ClientCommand.configuration.commandName, OnceClient.configuration.commandName]
         let arguments = CommandLine.arguments
         SecretArguments.hideFromProcessList()
-        if !children.contains(arguments.dropFirst().first) { prepareToReport() }
+        // The harness's own child processes have nothing to report.
+        if arguments.dropFirst().first != ClientCommand.configuration.commandName { prepareToReport() }
         do {
             var command = try parseAsRoot(Array(arguments.dropFirst()))
             if var command = command as? any AsyncParsableCommand { try await command.run() } else { try command.run() }

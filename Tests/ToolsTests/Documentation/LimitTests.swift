@@ -24,12 +24,7 @@ import Testing
         ("redlock-chaos simulate --minutes", "0.0", "525600.0"), ("redlock-chaos simulate --workers", "1", "64"),
         ("redlock-chaos replay", "0", "18446744073709551615"), ("redlock-chaos explore --limit", "1", "1000000000000"),
         ("redlock-chaos explore --workers", "1", "64"), ("redlock-chaos nightly --from", "0", "9223372036854775807"),
-        ("redlock-chaos nightly --minutes", "0.0", "525600.0"), ("redlock-chaos once --nodes 9 --dead 0 --processes", "1", "64"),
-        ("redlock-chaos once --nodes 9 --dead", "0", "4"), ("redlock-chaos once --dead 0 --nodes", "1", "9"),
-        ("redlock-chaos once --nodes 9 --dead 0 --frozen", "0", "4"), ("redlock-chaos once --round-trip", "0", "2000"),
-        ("redlock-chaos once --rounds", "1", "1000000000"), ("redlock-chaos once --limit", "1ms", "86400s"),
-        ("redlock-chaos crowd --command /bin/sh --clients", "2", "5000"), ("redlock-chaos crowd --command /bin/sh --nodes", "1", "9"),
-        ("redlock-chaos crowd --command /bin/sh --wait", "1ms", "86400s"), ("FlashSale buy --shop x --process", "1", "5"),
+        ("redlock-chaos nightly --minutes", "0.0", "525600.0"), ("FlashSale buy --shop x --process", "1", "5"),
     ])
     func `each number has limits, and errors name them`(words: String, least: String, most: String) throws {
         let commands: [Substring: any ParsableCommand.Type] = [

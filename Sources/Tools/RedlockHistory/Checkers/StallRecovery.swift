@@ -1,16 +1,16 @@
 package import RedlockCore
 
-/// The rates of a busy lock before and after a stall of its servers, in a simulated run or a real one.
+/// The rates of a busy lock before and after a stall of its servers.
 package struct StallRecovery {
     /// How long after a stall the lock must be back at half of its former rate.
     package static let limit = Nanoseconds.seconds(10)
     /// The time over which a rate is measured: up to the stall, and up to the `limit`.
-    package static let window = Nanoseconds.seconds(5)
+    static let window = Nanoseconds.seconds(5)
 
     /// Grants per second.
-    package let rateBefore, rateAfter: Double
+    let rateBefore, rateAfter: Double
 
-    package init(grants: [Instant], stall: ClosedRange<Instant>) {
+    init(grants: [Instant], stall: ClosedRange<Instant>) {
         func rate(until end: Instant) -> Double {
             let count = grants.count { $0 >= end - Self.window && $0 < end }
             return Double(count * 1_000) / Double(Self.window.wholeMilliseconds)
@@ -20,7 +20,7 @@ package struct StallRecovery {
     }
 
     /// How the lock has fallen short; nil if it has recovered.
-    package var fault: String? {
+    var fault: String? {
         if rateBefore == 0 { return "the lock stood still even before the stall" }
         guard rateAfter * 2 < rateBefore else { return nil }
         return "the lock fell from \(rateBefore) to \(rateAfter) grants per second; half must be back within \(Self.limit)"
