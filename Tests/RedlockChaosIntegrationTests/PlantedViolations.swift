@@ -47,6 +47,8 @@ enum PlantedViolations {
             [old, old.twin.as(.job(name, .began(periodStartMs: 0, missedPeriods: 0)))]
         case ("missed periods were missed", .job(let name, .began(let start, _))):
             [old.as(.job(name, .began(periodStartMs: start, missedPeriods: 1_000_000)))]
+        case ("missed periods are reported", .job(let name, .began(let start, _))):
+            [old.as(.job(name, .began(periodStartMs: start * 3, missedPeriods: 0)))]
         case ("a due job runs", .job(_, .began)), ("an overdue job is reported", .job(_, .began)),
             ("an overdue job is reported", .job(_, .reported)):
             []

@@ -117,7 +117,7 @@ package struct Judgement: Hashable, Sendable {
             .mutualExclusion, .continuity, .fencing, .foreignRelease, .lossTold(margin: margin), .orphans, .resource, .entry, .removal,
             .flushTold, .steadiness, .ties, .shutdown, .queueOrder, .liveness, .contention, .reachability, .punctuality, .readiness,
             .jobExclusion(margin: margin), .jobRepetition, .missedPeriods, .jobLiveness, .jobReports, .recovery, .falseTies,
-            .resumption, .permitOrder, .outcomes,
+            .resumption, .permitOrder, .outcomes, .reportedPeriods,
         ]
         return all.filter { missing.isDisjoint(with: $0.needs) }
     }

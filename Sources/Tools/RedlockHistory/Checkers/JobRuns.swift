@@ -62,15 +62,40 @@ extension Checker {
         }
     }
 
+    /// A run reports a missed period if the period before its own has no completed run, and the nodes have stored an earlier one.
+    ///
+    /// The exact number is not judged. It counts from the latest attempt, and a history lacks the attempts whose body never began.
+    static let reportedPeriods = Checker("missed periods are reported", isLiveness: true, needs: [.jobs, oneSchedule]) { search, truth in
+        for job in search.jobs {
+            guard let period = job.onlyPeriod else { continue }
+            let memory = JobMemory(of: job, in: search, truth)
+            var latestCompletedStart = Nanoseconds.zero
+            for (index, run) in job.runs.enumerated() {
+                let followsMissedPeriod = run.periodStart - latestCompletedStart > period
+                if run.isCompleted { latestCompletedStart = max(latestCompletedStart, run.periodStart) }
+                guard followsMissedPeriod, run.missedPeriods == 0, latestStoredRun(of: job, before: index, memory) != nil else { continue }
+                search.found(
+                    "run \(run.id) of \(job.name) reported no missed period, but the period before its own had no completed run",
+                    at: run.beganAt, run.id)
+            }
+        }
+    }
+
+    private static let oneSchedule = Need.againstTruth(lack: "no job kept its schedule and had a run after a stored one") { search, truth in
+        search.jobs.contains { $0.onlyPeriod != nil && hasRunAfterStoredOne($0, in: search, truth) }
+    }
+
     private static let completedRun = Need(lack: "no run of a periodic job was completed") { search in
         search.jobs.contains { job in job.runs.contains { $0.isCompleted && job.members[$0.member].settings.kind != .cooldown } }
     }
 
     private static let storedRun = Need.againstTruth(lack: "no run followed one that the nodes certainly had") { search, truth in
-        search.jobs.contains { job in
-            let memory = JobMemory(of: job, in: search, truth)
-            return job.runs.indices.contains { latestStoredRun(of: job, before: $0, memory) != nil }
-        }
+        search.jobs.contains { hasRunAfterStoredOne($0, in: search, truth) }
+    }
+
+    private static func hasRunAfterStoredOne(_ job: Job, in search: Search, _ truth: GroundTruth) -> Bool {
+        let memory = JobMemory(of: job, in: search, truth)
+        return job.runs.indices.contains { latestStoredRun(of: job, before: $0, memory) != nil }
     }
 
     private static func latestStoredRun(of job: Job, before index: Int, _ memory: JobMemory) -> Job.Run? {
@@ -79,6 +104,12 @@ extension Checker {
 }
 
 extension Job {
+    /// The length of the job's periods; nil if it has a cooldown instead, or if its schedule has changed.
+    fileprivate var onlyPeriod: Nanoseconds? {
+        guard schedules.count == 1, let only = schedules.first, only.kind != .cooldown else { return nil }
+        return only.period
+    }
+
     /// Whether `run` does the work that `earlier` has done.
     fileprivate func isRepetition(_ run: Run, of earlier: Run) -> Bool {
         let old = members[earlier.member].settings
