@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /// A command that forks all the time shows something new in every pass.
@@ -76,7 +77,7 @@ struct walk {
     uint8_t *is_met;
     /// The indexes of the rows that have had children.
     struct child_list parents;
-    /// Set if the walk could not look below some process, as with `hidepid`.
+    /// Set if the walk could not look below some process, as with `hidepid`, or if reading all processes is faster.
     bool has_failed;
 };
 
@@ -88,11 +89,20 @@ static void add(struct walk *walk, pid_t process) {
     walk->has_failed |= child_read_process(process, &row) ? !child_append_row(&walk->table, row) : child_exists(process);
 }
 
+/// The walk costs about three times as much for each process as a reading of all of them. That matters only if a parent has many
+/// children, which shows before they are read.
+static bool is_slower_than_reading_all(int child_count) {
+    struct stat proc;
+    // /proc has a link for each process of the machine.
+    return child_count > 200 && stat("/proc", &proc) == 0 && proc.st_nlink < 3 * (nlink_t)child_count;
+}
+
 /// Adds the children of a row, and returns whether it has any.
 static bool add_children(struct walk *walk, int index) {
+    if (walk->has_failed) return false;
     struct child_list children = {0};
-    walk->has_failed |= !child_read_children(&walk->table.rows[index], &children);
-    for (int child = 0; child < children.count; child++) add(walk, children.numbers[child]);
+    walk->has_failed = !child_read_children(&walk->table.rows[index], &children) || is_slower_than_reading_all(children.count);
+    for (int child = 0; !walk->has_failed && child < children.count; child++) add(walk, children.numbers[child]);
     free(children.numbers);
     return children.count > 0;
 }
