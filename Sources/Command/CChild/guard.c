@@ -268,6 +268,8 @@ static int start_guard(struct child_run *run, const char *path, char **arguments
         for (ssize_t count; (count = read(result[0], &error, sizeof error)) > 0 || (count < 0 && errno == EINTR);) {}
         // Either the guard has reached its deadline and killed the command before the exec, or somebody has killed one of the two.
         if (error == no_report) error = run->has_acted ? ENOLCK : EAGAIN;
+        // A guard that is killed just after its fork takes the command with it, although that may still report.
+        if (!error && run->command == 0) error = EAGAIN;
         if (error) {
             kill(guard, SIGKILL);
             while (waitpid(guard, NULL, 0) < 0 && errno == EINTR) {}
