@@ -67,9 +67,7 @@ struct OuterRunTests {
     @Test func `a run's state is known only where its pid means the same`() {
         #expect(RunProcess().readState() == .running)
         #expect(RunProcess(start: 1).readState() == .ended)
-        #expect(RunProcess(namespaces: "another container").readState() == .unknown)
-        #expect(RunProcess(machine: "another machine", boot: "another boot").readState() == .unknown)
-        #expect(RunProcess(boot: "an earlier boot").readState() == (RunProcess().machine.isEmpty ? .unknown : .ended))
+        #expect(RunProcess(scope: "another container").readState() == .unknown)
     }
 
     @Test func `a command that cannot see the run refuses to choose between two locks`() throws {

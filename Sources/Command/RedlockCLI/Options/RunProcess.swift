@@ -4,28 +4,26 @@ import Foundation
 struct RunProcess: Codable, Sendable {
     enum State: Sendable {
         case running, ended
-        /// The process is in another container or on another machine, or the system hides it from this user.
+        /// The process is in another container or on another machine, or the system hides it from this user. A reboot looks the same,
+        /// because cloned machines share their ID and often their name.
         case unknown
     }
 
     var pid = getpid()
     /// Tells the process from a later one with the same pid.
     var start = ProcessEntry(reading: getpid())?.identity.start
-    // These say where `pid` and `start` have their meaning. macOS has none of the files, and needs none.
-    var machine = Self.identifier(in: "/etc/machine-id")
-    var boot = Self.identifier(in: "/proc/sys/kernel/random/boot_id")
-    var namespaces = ["pid", "time"].compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/\($0)") }
-        .joined()
+    /// Where `pid` and `start` have their meaning.
+    var scope = Self.ownScope
 
-    private static func identifier(in path: String) -> String {
-        String(decoding: (try? InputFile.read(path, limit: 64)) ?? Data(), as: UTF8.self).trimmingCharacters(in: .newlines)
+    /// Linux counts start times from the boot, and namespaces change both numbers. macOS has none of these files, and needs none.
+    private static var ownScope: String {
+        let boot = (try? InputFile.read("/proc/sys/kernel/random/boot_id", limit: 64)) ?? Data()
+        let namespaces = ["pid", "time"].compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/\($0)") }
+        return String(decoding: boot, as: UTF8.self).trimmingCharacters(in: .newlines) + namespaces.joined()
     }
 
     func readState() -> State {
-        let own = RunProcess()
-        // `at` and process managers save an environment, and use it again after a reboot.
-        if boot != own.boot, !boot.isEmpty, !own.boot.isEmpty, machine == own.machine, !machine.isEmpty { return .ended }
-        guard boot == own.boot, namespaces == own.namespaces, pid > 0 else { return .unknown }
+        guard scope == Self.ownScope, pid > 0 else { return .unknown }
         if kill(pid, 0) != 0, errno == ESRCH { return .ended }
         guard let start, let entry = ProcessEntry(reading: pid) else { return .unknown }
         let isZombie = entry.dispositions == nil
