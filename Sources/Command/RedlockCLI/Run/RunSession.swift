@@ -14,13 +14,13 @@ final class RunSession: @unchecked Sendable {
 
     let request: RunRequest
     let redlock: Redlock
-    private let pauseWaiter: PauseWaiter
+    let pauseWaiter: PauseWaiter
     let executor = MainThreadExecutor.shared
     let terminal = ControllingTerminal()
     private(set) var machine: RunMachine
-    private var acquisition: Task<Void, Never>?
-    private(set) var lease: Lease?
-    private var recorder: RunRecorder?
+    var acquisition: Task<Void, Never>?
+    var lease: Lease?
+    var recorder: RunRecorder?
     private(set) var child: ChildCommand?
     var work: CommandWork?
     var guardGivesGrace = true
@@ -242,14 +242,6 @@ final class RunSession: @unchecked Sendable {
         executor.after(left <= .zero ? .seconds(1) : min(left, .seconds(1))) { self.watch(lease, child) }
     }
 
-    private func explainWait() {
-        guard case .waiting = machine.state, request.explainsWait, !pauseWaiter.isWaiting else { return }
-        start { session in
-            let explanation = await session.request.explanation()
-            if case .waiting = session.machine.state { RunMessages.log("still waiting: \(explanation)") }
-        }
-    }
-
     // MARK: Effects
 
     func handle(_ event: RunMachine.Event) {
@@ -349,42 +341,6 @@ final class RunSession: @unchecked Sendable {
         terminal?.reclaim(restoringModes: restoringModes) { group in work?.read().processes.contains { $0.group == group } == true }
     }
 
-    private func takeLock() {
-        let announcer = start { await $0.pauseWaiter.announceEarly() }
-        acquisition = start { session in
-            defer { announcer.cancel() }
-            do throws(CommandFailure) {
-                session.handle(.locked(isUsable: try await session.acquireForCommand()))
-            } catch {
-                if case .waiting = session.machine.state { error.messages.forEach(RunMessages.log) }
-                session.handle(.failed(status: error.status))
-            }
-        }
-    }
-
-    /// Acquires the lock, and records that the job begins. If the lease has nearly expired by then, undoes both and returns false.
-    private func acquireForCommand() async throws(CommandFailure) -> Bool {
-        let lease = try await request.takeLock(of: redlock, pauseWaiter: pauseWaiter)
-        self.lease = lease
-        func isUsable() -> Bool { lease.isValid && lease.mustStopBy > .now }
-        // A conflict is shown despite `--quiet`, because the lock does not protect as its user believes.
-        let faults = await redlock.settingsFaults(from: request.command.quiet ? .conflict : .database)
-        for fault in faults { RunMessages.log("warning: \(fault)") }
-        var recorder = try await RunRecorder(checking: request, in: redlock)
-        // Without the lock, our record could hide the run of another machine.
-        if isUsable() {
-            await recorder.begin()
-            if isUsable() {
-                self.recorder = recorder
-                return true
-            }
-            await recorder.abandon()
-        }
-        await lease.releaseUnused()
-        self.lease = nil
-        return false
-    }
-
     private func startCommand() {
         guard let lease else { return }
         redlock.reportWarnings { [request] node, warning, hasEvicted in
@@ -446,7 +402,7 @@ final class RunSession: @unchecked Sendable {
 
     /// Starts an asynchronous task on the main thread.
     @discardableResult
-    private func start(_ work: @escaping @Sendable (RunSession) async -> Void) -> Task<Void, Never> {
+    func start(_ work: @escaping @Sendable (RunSession) async -> Void) -> Task<Void, Never> {
         Task(executorPreference: executor) { await work(self) }
     }
 }
