@@ -35,7 +35,6 @@ struct RunCommand: ParsableCommand, Sendable {
             EXAMPLES
               redlock run nightly-report --ttl 1m --wait 10m -- ./report.sh
               redlock run cleanup --once-per 24h --at 02:00 -nq -- ./cleanup.sh
-              redlock run deploy --close -- /opt/tomcat/bin/startup.sh
               redlock run backup --try -c './dump >new.sql && mv new.sql backup.sql'
               redlock run encoders --permits 3 -- sh -c './encode --gpu $REDLOCK_SLOT'
               redlock run prod --try -- sh -c 'put --fence $REDLOCK_FENCING_TOKEN x.html'
