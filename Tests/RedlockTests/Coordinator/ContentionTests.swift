@@ -156,7 +156,8 @@ import Testing
             await fleet.resume(redlock)
             await fleet.settle()
             #expect(calls.count(.granted) == calls.count)
-            let checks = (await fleet.commands() - before) / nodes - calls.count
+            let firstReadsOfFloor = fencing ? 1 : 0
+            let checks = (await fleet.commands() - before) / nodes - calls.count - firstReadsOfFloor
             #expect((3 * batches...3 * batches + 1).contains(checks))
         }
     }
