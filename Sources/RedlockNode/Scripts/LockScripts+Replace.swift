@@ -3,7 +3,7 @@ extension LockScripts {
     /// The script that stores a value if the key still has the expected one. An empty expectation also matches a missing key.
     /// The script returns 1 if it has written, and 0 otherwise.
     ///
-    /// It makes only one write if it can. Redis saves several as a transaction, which many versions skip when they load the
+    /// The script makes only one write if it can. Redis saves several as a transaction, which many versions skip when they load the
     /// append-only file if the default user has no permissions.
     ///
     /// It is not among `all`, because most clients never need it.
