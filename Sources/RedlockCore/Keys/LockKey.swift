@@ -55,7 +55,11 @@ package struct LockKey: Sendable {
     package static func floor(of keyPrefix: String) -> LockKey { LockKey("\(keyPrefix)\(floorName)") }
 
     /// Whether the library uses keys with this name for something else, so it cannot be a lock's name.
-    package static func isReserved(_ name: some BidirectionalCollection<UInt8>) -> Bool {
+    ///
+    /// It isn't generic, because other modules can't specialize it, and a scan calls it for each key of a server.
+    package static func isReserved(_ name: [UInt8]) -> Bool { isReserved(bytes: name) }
+
+    private static func isReserved(bytes name: some BidirectionalCollection<UInt8>) -> Bool {
         func hasSuffix(_ suffix: StaticString) -> Bool { suffix.withUTF8Buffer { name.reversed().starts(with: $0.reversed()) } }
         return hasReservedPrefix(name) || hasSuffix(intactMarkerName) || hasSuffix(floorName)
     }
@@ -68,7 +72,7 @@ package struct LockKey: Sendable {
         }
     }
 
-    package var isReserved: Bool { Self.isReserved(name.utf8) }
+    package var isReserved: Bool { Self.isReserved(bytes: name.utf8) }
 
     package var fenceName: String { "\(Self.fencePrefix)\(name)" }
     package var waitQueueName: String { "\(Self.waitQueuePrefix)\(name)" }

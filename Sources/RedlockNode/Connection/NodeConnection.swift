@@ -161,6 +161,7 @@ package final class NodeConnection {
         guard let wire else { return }
         var buffer = ByteBufferAllocator().buffer(capacity: 256)
         let voter = link.endpoint.voter
+        let now = now
         for arguments in commands {
             pipeline.append(request, at: now)
             buffer.writeCommand(voter.map { arguments.map($0.translating) } ?? arguments)

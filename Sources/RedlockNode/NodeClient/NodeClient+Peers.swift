@@ -35,9 +35,10 @@ extension NodeClient {
         let text = name.text(witnessing: session.hasSeenMarker ? storedMarkerKey : nil)
         guard session.connection.name != text else { return }
         session.connection.name = text
-        link.send(["CLIENT", "SETNAME", text]) { [weak connection = session.connection] reply in
+        // A weak capture would slow every retain of the connection, which drops this closure when it closes.
+        link.send(["CLIENT", "SETNAME", text]) { [connection = session.connection] reply in
             // After a passing error such as `BUSY`, the next grant or routine verification tries again.
-            if case .error(let text) = reply, NodeFault.stopsAllWrites(text) { connection?.name = nil }
+            if case .error(let text) = reply, NodeFault.stopsAllWrites(text) { connection.name = nil }
         }
     }
 }

@@ -15,7 +15,7 @@ struct RemainingKey: Sendable {
         for (index, (server, prefix)) in nodes.enumerated() {
             let names = try await server.cli("KEYS", "\(prefix)*").split(separator: "\n")
             // A job's record and cooldown stay on purpose, as does the marker that shows flushes.
-            for name in names where !name.contains(ClientPlan.jobPrefix) && !LockKey.isReserved(name.utf8) {
+            for name in names where !name.contains(ClientPlan.jobPrefix) && !LockKey.isReserved(Array(name.utf8)) {
                 guard name.hasPrefix(prefix) else { throw ToolFailure("node \(index + 1) responded to KEYS with \(name)") }
                 let token = try await server.cli("GET", String(name))
                 if token.isEmpty { continue }

@@ -98,7 +98,7 @@ struct GrantTally {
     private static func exclusiveVote(in command: MonitoredCommand) -> Vote? {
         let words = command.words
         guard command.hasStored, words.count >= 5, words[0].uppercased() == "SET" else { return nil }
-        guard !LockKey.isReserved(words[1].utf8), Cooldown(value: Array(words[2].utf8)) == nil else { return nil }
+        guard !LockKey.isReserved(Array(words[1].utf8)), Cooldown(value: Array(words[2].utf8)) == nil else { return nil }
         let options = words.dropFirst(3).map { $0.uppercased() }
         guard options.contains("NX") || command.address == nil,
             let (unit, text) = zip(options, options.dropFirst()).first(where: { $0.0 == "PX" || $0.0 == "EX" }), let amount = Int64(text)
