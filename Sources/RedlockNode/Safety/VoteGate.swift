@@ -139,7 +139,7 @@ struct VoteGate {
         case .verificationRequested:
             // Grants prove the role too, but a client that gets them without a break would never notice a new replica (C33).
             checkKeys(on: node, at: now, &effects)
-            Self.append(verifier.beginVerification(at: now, isRepeated: true), to: &effects)
+            Self.append(verifier.beginVerification(at: now, alwaysChecksRole: true), to: &effects)
         case .examinationRequested:
             if !isExamining { examine(at: now, &effects) }
         case .censusEnded(let hasWitness):
@@ -286,7 +286,7 @@ struct VoteGate {
         keyChecks.isExamining = true
         keyChecks.mayCreateMarker = mayCreateMarker
         effects.append(.examine)
-        Self.append(verifier.beginVerification(at: now, isRepeated: true), to: &effects)
+        Self.append(verifier.beginVerification(at: now, alwaysChecksRole: true), to: &effects)
     }
 
     private mutating func finishExamination(

@@ -125,11 +125,11 @@ struct VoteVerifier {
 
     /// Begins to verify all votes requested so far, and returns the commands that the connection must write for that.
     ///
-    /// - Parameter isRepeated: whether grants may have been held through an earlier verification.
-    mutating func beginVerification(at now: Instant, isRepeated: Bool = false) -> Checks {
+    /// - Parameter alwaysChecksRole: whether to request the role even if recent grants prove it.
+    mutating func beginVerification(at now: Instant, alwaysChecksRole: Bool = false) -> Checks {
         // Half of the proof's lifetime is left for the reply. After unchecked requests the role is always requested,
         // because a grant from before the verification does not show that the server is still a primary.
-        let needsRole = isRepeated || hasUncheckedRequests || now - primaryUntil > Self.roleProofLifetime / 2
+        let needsRole = alwaysChecksRole || hasUncheckedRequests || now - primaryUntil > Self.roleProofLifetime / 2
         hasUncheckedRequests = false
         return needsRole ? .clockAndRole : .clock
     }
