@@ -92,6 +92,25 @@ import Testing
         }
     }
 
+    @Test(.long) func `a lock that has moved does not keep the other locks of its group from being released`() async throws {
+        try await withRedisCluster(.init(nodeTimeoutMilliseconds: 10_000)) { cluster in
+            let node = FailoverDeployment(cluster)
+            try await withClients([node.url], maxTTL: .seconds(600)) { mine, _ in
+                try await node.admit()
+                let names = (0..<32).map { "lock\($0)" }
+                let lease = try await mine.acquire(names, ttl: .seconds(600))
+                let migration = try await cluster.beginMoving(slot: ClusterSlots.slot(of: "redlock".utf8))
+                try await migration.move(stride(from: 0, to: names.count, by: 2).map { "{redlock}\(names[$0])" })
+                await lease.release()
+                try await eventually("the source has no lock") {
+                    try await migration.remainingKeys().allSatisfy { !$0.hasPrefix("{redlock}lock") }
+                }
+                try await migration.finish()
+                try await eventually("the target has no lock") { try await migration.target.cli("KEYS", "{redlock}lock*").isEmpty }
+            }
+        }
+    }
+
     @Test func `without a majority of its Sentinels, a healthy primary stops voting, and votes again without a pause`() async throws {
         try await withSentinelGroup(.init(downAfterMilliseconds: 60_000)) { group in
             try await withClients([group.url], maxTTL: .seconds(8)) { mine, _ in
