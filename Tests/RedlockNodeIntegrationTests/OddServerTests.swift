@@ -96,7 +96,7 @@ struct OddServerTests {
             let fault = try await faultOfConnecting(to: server.url)
             #expect(
                 fault
-                    == NodeFault(.notConnected, "cannot be reached: connection refused; is the server running, and is this the right port?")
+                    == NodeFault(.notConnected, "cannot be reached: connection refused; check that the server is running on this port")
             )
         }
     }
@@ -124,7 +124,7 @@ struct OddServerTests {
             }
         }
         let fault = try await faultOfConnecting(to: "redis+unix:///nonexistent/redis.sock")
-        #expect(fault == NodeFault(.notConnected, "cannot be reached: there is no such socket file; is the server running?"))
+        #expect(fault == NodeFault(.notConnected, "cannot be reached: there is no such socket file; check that the server is running"))
     }
 
     @Test("localhost is found by whichever of its addresses somebody listens on")

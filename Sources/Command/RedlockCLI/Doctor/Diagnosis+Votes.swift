@@ -9,7 +9,7 @@ extension Diagnosis {
         let count = facts.count
         if count == 1, failsOver { return ok(.nodes, "1 failover-capable node: no lock can be acquired during a failover") }
         if count < 3 {
-            let detail = "\(count) \(count == 1 ? "node" : "nodes"): if one is lost, no lock can be acquired"
+            let detail = "\(count == 1 ? "1 node: if it" : "2 nodes: if one") is lost, no lock can be acquired"
             let remedy = "use 3 or 5 independent servers, \(SharedSettings.inAllClients)"
             return [Finding(.nodes, .warning, detail, remedy)]
         }
