@@ -91,8 +91,8 @@ public struct RedlockConfiguration: Sendable {
     /// Regardless of this setting, the client delays or ignores the votes of a node whose clock jumps forward.
     public var quarantinesRestartedNodes: Bool = true
 
-    /// How long an endpoint can keep routing new connections to its old primary after a failover. Set it if the nodes'
-    /// endpoints fail over to replicas, as with managed services. Defaults to nil.
+    /// How long an endpoint can keep routing new connections to its old primary after a failover. Defaults to nil.
+    /// See <doc:YourRedis#Managed-Redis-services> for the endpoints that need it.
     ///
     /// An endpoint doesn't switch for all clients at the same moment. After one client has reached the new primary,
     /// another client's new connection may still be routed to the old primary, for example because of a cached DNS
