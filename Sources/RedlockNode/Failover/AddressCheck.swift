@@ -25,8 +25,8 @@ final class AddressCheck {
     /// Whether the last complete check has failed. The next one then awaits every lookup, or it would miss a slow server again.
     private var hasRefused = false
 
-    /// The connection whose other addresses are being looked up.
-    private weak var connection: NodeConnection?
+    /// The connection whose other addresses are being looked up. A weak reference would slow every retain of the connection.
+    private var connection: NodeConnection?
     /// That connection's server; nil until its handshake is done.
     private var server: ServerIdentity?
     private var pendingLookups: [NodeEndpoint.Address: PrimaryLookup] = [:]
