@@ -56,8 +56,6 @@ import Testing
             }
             let reasons = try await reasons(fleet.urls)
             #expect(reasons[0] == nil && reasons[1]?.contains("replica") == true)
-            // A heartbeat replaces the connection, which changes the reason for a moment.
-            try await eventually("the remedy") { try await self.reasons([fleet[1].url])[0]?.contains("is a replica, which") == true }
         }
     }
 

@@ -1,4 +1,5 @@
 import Redlock
+import RedlockNodeModel
 import RedlockTesting
 import TestSupport
 import Testing
@@ -200,6 +201,20 @@ import Testing
             #expect(held.isValid)
             #expect(await fleet.nodes(holding: "held") == 3)
             await held.release()
+        }
+    }
+
+    @Test func `a new connection to a replica keeps the reason for its refusal`() async throws {
+        try await inEachOrder(nodes: 1, seeds: 0..<1) { fleet in
+            await fleet.alter(node: 1) { server, _ in server.isReplica = true }
+            try await withClient(of: fleet) { redlock in
+                await fleet.advance(by: .milliseconds(10))
+                let commands = await fleet.commands()
+                // The first heartbeat, which replaces the connection, comes later.
+                await fleet.advance(by: .milliseconds(500))
+                #expect(await fleet.commands() == commands)
+                #expect(redlock.outage?.nodes.first?.reason?.contains("is a replica, which") == true)
+            }
         }
     }
 
