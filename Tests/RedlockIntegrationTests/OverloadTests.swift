@@ -40,6 +40,23 @@ import Testing
         }
     }
 
+    @Test func `a call that a node has answered with an error reports that error, although others wait for their turn`() async throws {
+        try await withRedisServer { server in
+            try await server.perform("EVAL", "for n = 1, 500 do redis.call('RPUSH', 'redlock.fence:r' .. n, 'theirs') end", "0")
+            try await withRedlock([server.url], { $0.connection.requestLimit = 64 }) { redlock in
+                let errors = await withTaskGroup { group in
+                    for number in 1...500 {
+                        group.addTask { await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r\(number)") } }
+                    }
+                    return await group.compactMap(\.self).reduce(into: []) { $0.append($1) }
+                }
+                let answered = errors.filter { $0.nodes.first?.outcome == .failed }
+                #expect(!answered.isEmpty)
+                #expect(answered.first { $0.message.contains("too many requests") } == nil)
+            }
+        }
+    }
+
     @Test func `many that wait for the nodes to connect can be cancelled at once`() async throws {
         try await withRedisFleet(3) { fleet in
             for server in fleet.servers { server.pause() }

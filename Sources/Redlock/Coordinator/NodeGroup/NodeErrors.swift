@@ -17,7 +17,7 @@ struct NodeErrors {
         let tally = record.loopState.machine.lastTally
         let attempts = record.loopState.machine.attempts
         let incident = code == .unreachable ? health.incident(in: tally, at: now) : nil
-        var wording = wording ?? incident.map { message(for: $0, at: now) } ?? code.wording
+        var wording = wording ?? incident.map { message(for: $0, after: tally, at: now) } ?? code.wording
         if code == .unreachable, record.loopState.machine.parameters.budget?.isAbandoned == true { wording = wording.blaming(.longPause) }
         let listsNodes = attempts > 0 || code == .unreachable
         let isOutage = health.outageSince != nil
@@ -33,13 +33,15 @@ struct NodeErrors {
         let incident = health.incident(at: now)
         let reports = nodes.map { NodeReport($0, fault: health.fault(of: $0), in: nil, isOutage: true) }
         return RedlockError(
-            .unreachable, about: nil, message(for: incident, at: now), nodes: reports, retryAfter: incident.pauseLeft?.duration)
+            .unreachable, about: nil, message(for: incident, after: nil, at: now), nodes: reports, retryAfter: incident.pauseLeft?.duration)
     }
 
     /// The message of an `unreachable` error. It blames the nodes, unless the client or its machine is overloaded.
-    private func message(for incident: Incident, at now: Instant) -> ErrorWording {
+    private func message(for incident: Incident, after tally: VotingRound?, at now: Instant) -> ErrorWording {
         let missingVotes = configuration.quorum.needed - health.nodes(where: \.canVote, at: now).count
-        if missingVotes <= 0, isOverloaded {
+        // Errors that rule out a quorum, as for a name that an ACL denies, would fail the call under any load.
+        let wasRejected = (tally?.failed.count ?? 0) > configuration.quorum.spare
+        if missingVotes <= 0, isOverloaded, !wasRejected {
             let wording: ErrorWording =
                 "\(.lockName) was not asked for in time, because too many requests wait for the nodes' responses; ask for fewer locks at "
                 + "a time, or wait longer for them"
