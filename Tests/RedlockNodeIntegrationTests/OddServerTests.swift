@@ -96,7 +96,7 @@ struct OddServerTests {
             let fault = try await faultOfConnecting(to: server.url)
             #expect(
                 fault
-                    == NodeFault(.notConnected, "cannot be reached: connection refused; check that the server is running on this port")
+                    == NodeFault(.notConnected, "cannot be reached: connection refused; check that the server is running at this address")
             )
         }
     }
@@ -121,6 +121,7 @@ struct OddServerTests {
                 try await node.waitForFault { $0.detail.hasPrefix("cannot be reached: ") }
                 try await server.restart()
                 try await node.waitUntilUp()
+                #expect(try await faultOfConnecting(to: url + "/inner").detail == "cannot be reached: Not a directory")
             }
         }
         let fault = try await faultOfConnecting(to: "redis+unix:///nonexistent/redis.sock")

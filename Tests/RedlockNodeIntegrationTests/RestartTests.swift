@@ -14,7 +14,7 @@ struct RestartTests {
             let before = try #require(try await node.onLoop(\.identity))
             await server.kill()
             try await node.waitForFault("the refusal of a new connection") {
-                $0 == NodeFault(.notConnected, "cannot be reached: connection refused; check that the server is running on this port")
+                $0 == NodeFault(.notConnected, "cannot be reached: connection refused; check that the server is running at this address")
             }
             #expect(node.changes.prefix(2) == [true, false])
             #expect(try await node.onLoop { $0.capacity } == 0)

@@ -58,14 +58,14 @@ extension IOError {
     /// The meaning of the error number for an operator, without the name of the system call that failed.
     var operatorDescription: String {
         switch errnoCode {
-        case ECONNREFUSED: "connection refused; check that the server is running on this port"
+        case ECONNREFUSED: "connection refused; check that the server is running at this address"
         case ETIMEDOUT: "connection timed out"
         case EHOSTUNREACH: "no route to the host"
         case ENETUNREACH: "the network is unreachable"
         case ENOENT: "there is no such socket file; check that the server is running"
         case EACCES: "permission denied; give this user write access to the socket file"
         case ECONNRESET, EPIPE: "the connection was reset"
-        default: "\(self)"
+        default: String(cString: strerror(errnoCode))
         }
     }
 
