@@ -42,11 +42,15 @@ import Testing
 
     @Test func `a call that a node has answered with an error reports that error, although others wait for their turn`() async throws {
         try await withRedisServer { server in
-            try await server.perform("EVAL", "for n = 1, 500 do redis.call('RPUSH', 'redlock.fence:r' .. n, 'theirs') end", "0")
-            try await withRedlock([server.url], { $0.connection.requestLimit = 64 }) { redlock in
-                let errors = await withTaskGroup { group in
-                    for number in 1...500 {
-                        group.addTask { await #expect(throws: RedlockError.self) { try await redlock.tryAcquire("r\(number)") } }
+            // The releases of the other locks keep the node busy while the errors are read.
+            try await server.perform("EVAL", "for n = 1, 2000, 2 do redis.call('RPUSH', 'redlock.fence:r' .. n, 'theirs') end", "0")
+            try await withRedlock([server.url], { $0.connection.requestLimit = 16 }) { redlock in
+                let errors = await withTaskGroup(of: RedlockError?.self) { group in
+                    for number in 1...2_000 {
+                        group.addTask {
+                            do { try await redlock.withLockIfAvailable("r\(number)") {} } catch { return error as? RedlockError }
+                            return nil
+                        }
                     }
                     return await group.compactMap(\.self).reduce(into: []) { $0.append($1) }
                 }
