@@ -40,11 +40,14 @@ import Testing
         }
     }
 
-    @Test func `a call that a node has answered with an error reports that error, although others wait for their turn`() async throws {
-        try await withRedisServer { server in
+    @Test(arguments: [1, 3])
+    func `a call that a node has answered with an error reports that error, although others wait for their turn`(nodes: Int) async throws {
+        try await withRedisFleet(nodes) { fleet in
             // The releases of the other locks keep the node busy while the errors are read.
-            try await server.perform("EVAL", "for n = 1, 2000, 2 do redis.call('RPUSH', 'redlock.fence:r' .. n, 'theirs') end", "0")
-            try await withRedlock([server.url], { $0.connection.requestLimit = 16 }) { redlock in
+            let breakCounters = "for n = 1, 2000, 2 do redis.call('RPUSH', 'redlock.fence:r' .. n, 'theirs') end"
+            for server in fleet.servers { try await server.perform("EVAL", breakCounters, "0") }
+            for server in fleet.servers.dropFirst(2) { await server.kill() }
+            try await withRedlock(fleet.urls, { $0.connection.requestLimit = 16 }) { redlock in
                 let errors = await withTaskGroup(of: RedlockError?.self) { group in
                     for number in 1...2_000 {
                         group.addTask {
@@ -54,9 +57,9 @@ import Testing
                     }
                     return await group.compactMap(\.self).reduce(into: []) { $0.append($1) }
                 }
-                let answered = errors.filter { $0.nodes.first?.outcome == .failed }
-                #expect(!answered.isEmpty)
-                #expect(answered.first { $0.message.contains("too many requests") } == nil)
+                let answered = errors.filter { $0.nodes.prefix(2).contains { $0.outcome == .failed } }
+                #expect(answered.contains { $0.debugDescription.contains("WRONGTYPE") })
+                #expect(answered.first { !$0.message.hasPrefix("cannot lock") } == nil)
             }
         }
     }

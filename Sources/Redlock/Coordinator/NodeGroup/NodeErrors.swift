@@ -40,7 +40,8 @@ struct NodeErrors {
     private func message(for incident: Incident, after tally: VotingRound?, at now: Instant) -> ErrorWording {
         let missingVotes = configuration.quorum.needed - health.nodes(where: \.canVote, at: now).count
         // Errors that rule out a quorum, as for a name that an ACL denies, would fail the call under any load.
-        let wasRejected = (tally?.failed.count ?? 0) > configuration.quorum.spare
+        let errors = tally.map { $0.failed.subtracting($0.ignored).count } ?? 0
+        let wasRejected = missingVotes <= 0 && errors + missingVotes > 0
         if missingVotes <= 0, isOverloaded, !wasRejected {
             let wording: ErrorWording =
                 "\(.lockName) was not asked for in time, because too many requests wait for the nodes' responses; ask for fewer locks at "
@@ -48,7 +49,7 @@ struct NodeErrors {
             return wording.blaming(.overload)
         }
         let lateness = health.lateness.recentLateness(at: now)
-        if lateness > .zero, missingVotes <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
+        if lateness > .zero, !wasRejected, missingVotes <= nodes.count(where: { $0.fault?.kind == .tooBusy }) {
             return
                 "this machine is too busy: this process ran up to \(TimeText.span(lateness)) late, so the nodes' responses for "
                 + "\(.lockName) could not be read in time; start fewer processes at a time, or wait longer for the lock"
