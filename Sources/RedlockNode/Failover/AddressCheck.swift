@@ -91,6 +91,7 @@ final class AddressCheck {
         if let refusal = Preflight.refusal(of: server, sharingNameWith: otherServers) { return refuse(server, because: refusal) }
         guard pendingLookups.isEmpty else { return }
         hasRefused = false
+        connection = nil
         approve()
     }
 
