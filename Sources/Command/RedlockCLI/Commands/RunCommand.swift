@@ -128,7 +128,7 @@ struct RunCommand: ParsableCommand, Sendable {
 
     @Option(
         duration:
-            "The grace period between SIGTERM and SIGKILL. Applies to COMMAND if the lock is lost, and to processes that it leaves behind after a signal. (default: 5s, or 25% of the TTL if less)"
+            "The grace period between SIGTERM and SIGKILL. Applies to COMMAND if the lock can't be renewed, but not if it is already gone, and to processes that it leaves behind after a signal. (default: 5s, or 25% of the TTL if less)"
     )
     var grace: Duration?
 
