@@ -56,7 +56,7 @@ package struct LockKey: Sendable {
 
     /// Whether the library uses keys with this name for something else, so it cannot be a lock's name.
     ///
-    /// It isn't generic, because other modules can't specialize it, and a scan calls it for each key of a server.
+    /// The parameter is an array, because other modules can't specialize a generic function, and a scan tests each key of a server.
     package static func isReserved(_ name: [UInt8]) -> Bool { isReserved(bytes: name) }
 
     private static func isReserved(bytes name: some BidirectionalCollection<UInt8>) -> Bool {
