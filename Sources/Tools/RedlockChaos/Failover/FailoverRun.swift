@@ -114,6 +114,8 @@ struct FailoverRun: RunStage {
         let start = BootClock.now()
         let number = log.begin(named: fault.rawValue)
         screen.say("\(fault.rawValue): \(fault.summary)")
+        // Each fault moves a standalone URL, after which a release may report that its lock is gone (C28).
+        if failover.kind == .standalone { log.note(.urlMoved) }
         let injection = try await fault.inject(into: node, in: plan, log: log)
         log.describe(number, injection, injection.what)
         log.noteInForce(number, since: BootClock.now())
