@@ -33,7 +33,7 @@ extension EndToEnd {
 
         /// Both end when the test removes its folder.
         private static let files = [
-            "work": "while [ -f job ]; do echo old >>log; sleep 0.1; done",
+            "work": "echo $$ >worker; while [ -f job ]; do echo old >>log; sleep 0.1; done",
             "daemon": "echo $$ >>daemons; while [ -f job ]; do sleep 0.5; done",
         ]
 
@@ -124,6 +124,84 @@ extension EndToEnd {
                 kill(try await run.pid(in: "inner"), SIGKILL)
                 try await eventually("the end of the parent") { try ProcessTable.alive(among: [parent]).isEmpty }
                 run.signal(SIGTERM)
+            }
+        }
+
+        /// The nested runs finish while the outer run has yet to notice the kill, as on a busy machine.
+        @Test(arguments: [
+            ("KILL -- $guard", "-- sh -c 'setsid -f sh daemon; setsid sh work; true'"),
+            ("KILL -- $guard", "-- sh -c 'setsid -f sh daemon; sh work &'"),
+            ("KILL -- $guard", "-- sh -c 'setsid sh leader; sh work'"),
+            ("TERM -- -$script", "--pass-nodes -- ./redlock run innermost -- sh -c 'setsid -f sh daemon; sh work'"),
+            ("KILL -- -$script", "--on-lost ignore -- sh -c 'setsid -f sh daemon; setsid sh work; true'"),
+        ])
+        func `the daemon of a nested run outlives an outer run that is slow to notice a kill`(kill: String, inner: String) async throws {
+            var files = Self.files
+            files["job"] = "guard=$PPID script=$$ setsid -f sh killer; ./redlock run inner \(inner); true"
+            files["leader"] = "(sh daemon &); sleep 0.5"
+            files["killer"] = """
+                until [ "$(cat log | wc -l)" -ge 10 ]; do [ -f job ] || exit; sleep 0.1; done
+                kill -s STOP $run; kill -s \(kill); sleep 0.5; kill -s CONT $run
+                """
+            try await withRedisServer { server in
+                let line = "run=$$ exec ./redlock run x --pass-nodes -- bash job"
+                try await SupervisedRun.with(Program(trusting: [server.url]), line: line, files: files) { run in
+                    let (daemon, worker) = (try await run.pid(in: "daemons"), try await run.pid(in: "worker"))
+                    #expect(await run.process.waitUntilGone(seconds: 60))
+                    try await eventually("the end of the work") { try ProcessTable.alive(among: [worker]).isEmpty }
+                    #expect(try ProcessTable.alive(among: [daemon]) == [daemon])
+                }
+            }
+        }
+
+        /// The nested guard has been its parent for a while, as it is of a daemon.
+        @Test(arguments: ["(setsid sh work; true)", "setsid sh -c '(sh work &); sleep 200'"])
+        func `a step that a nested run is ending is not announced as a daemon`(step: String) async throws {
+            let script = "trap 'kill $!; sleep 0.5; echo 1 >cleaning; sleep 200' TERM; \(step) & wait"
+            let job = """
+                cat >script <<'END'
+                \(script)
+                END
+                echo $$ >outer; ./redlock run y --on-lost ignore -- sh script & echo $! >inner; wait
+                """
+            try await expectEnd(of: job, options: "--grace 100ms") { run in
+                let (outer, inner) = (try await run.pid(in: "outer"), try await run.pid(in: "inner"))
+                let innerGuard = try #require(try ProcessTable.child(of: inner, mentioning: "lock-guard"))
+                // The guard sees the orphan while its session still has other work.
+                try await Task.sleep(for: .milliseconds(400))
+                kill(inner, SIGTERM)
+                try await run.wait(in: "cleaning")
+                run.signal(SIGSTOP)
+                kill(-outer, SIGKILL)
+                try await eventually("the end of the guard") { try ProcessTable.alive(among: [innerGuard]).isEmpty }
+                run.signal(SIGCONT)
+            }
+        }
+
+        /// Its guard leaves it running, in another session than that of the outer run, and has announced a daemon beside it.
+        @Test(arguments: [false, true])
+        func `the command of a nested run with --on-lost ignore does not outlive a killed outer command`(isGuardSlow: Bool) async throws {
+            let inner = "setsid ./redlock run y --on-lost ignore -- sh -c 'setsid -f sleep 2; sleep 0.5; exec sh work'"
+            let job = "echo $$ >script; sleep 200 & echo $! >witness; \(inner) & echo $! >inner; wait"
+            try await expectEnd(of: job, options: "--grace 2s") { run in
+                let (script, inner) = (try await run.pid(in: "script"), try await run.pid(in: "inner"))
+                let witness = try await run.pid(in: "witness")
+                let innerGuard = try #require(try ProcessTable.child(of: inner, mentioning: "lock-guard"))
+                // The guard misses the death of its `redlock` for as long as this pipe has another writer.
+                let lifeline = open("/proc/\(innerGuard)/fd/0", O_WRONLY | O_NONBLOCK | O_CLOEXEC)
+                try #require(lifeline >= 0)
+                if !isGuardSlow { close(lifeline) }
+                defer { if isGuardSlow { close(lifeline) } }
+                func awaitEnd(of pid: pid_t) async throws {
+                    try await eventually("the end of \(pid)") { try ProcessTable.alive(among: [pid]).isEmpty }
+                }
+                run.signal(SIGSTOP)
+                kill(script, SIGKILL)
+                try await awaitEnd(of: script)
+                kill(inner, SIGKILL)
+                try await awaitEnd(of: isGuardSlow ? inner : innerGuard)
+                run.signal(SIGCONT)
+                try await awaitEnd(of: witness)
             }
         }
 

@@ -27,6 +27,8 @@ static const int forwarded_signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR
 /// Set only in the guard.
 static struct child_run *own_run;
 static volatile sig_atomic_t has_kill_order;
+/// The signals that stay blocked while the guard sleeps. At all other times, it blocks every signal.
+static sigset_t unhandled_signals;
 
 static bool adopts_orphans;
 
@@ -131,17 +133,12 @@ static void reap(struct child_run *run) {
 
 /// Sleeps until a signal arrives, for at most this time. Returns true at once if `redlock` is gone, unless `watches_redlock` is false.
 static bool sleep_for(long long milliseconds, bool watches_redlock) {
-    sigset_t blocked;
-    sigfillset(&blocked);
-    sigdelset(&blocked, SIGCHLD);
-    sigdelset(&blocked, GUARD_KILL_ORDER);
-    for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) sigdelset(&blocked, forwarded_signals[index]);
     fd_set input;
     FD_ZERO(&input);
     FD_SET(0, &input);
     struct timespec time = {0, milliseconds > 0 ? milliseconds * 1000000 : 0};
     // Standard input is a pipe to which nobody writes, so only its end makes it readable.
-    return pselect(1, watches_redlock ? &input : NULL, NULL, NULL, &time, &blocked) > 0;
+    return pselect(1, watches_redlock ? &input : NULL, NULL, NULL, &time, &unhandled_signals) > 0;
 }
 
 /// Reaps, and returns whether work is left. `has_group` receives whether some of it is in the command's group.
@@ -181,14 +178,18 @@ static void end_work(struct child_run *run) {
     } while (has_work(run, &has_group) && child_now() < limit);
 }
 
+static void handle(int number, void (*handler)(int)) {
+    sigaction(number, &(struct sigaction){.sa_handler = handler}, NULL);
+    sigdelset(&unhandled_signals, number);
+}
+
 static _Noreturn void watch(struct child_run *run) {
-    struct sigaction action = {0};
-    action.sa_handler = signal_redlock;
-    for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) sigaction(forwarded_signals[index], &action, NULL);
-    action.sa_handler = wake_up;
-    sigaction(SIGCHLD, &action, NULL);
-    action.sa_handler = take_kill_order;
-    sigaction(GUARD_KILL_ORDER, &action, NULL);
+    sigfillset(&unhandled_signals);
+    for (size_t index = 0; index < sizeof forwarded_signals / sizeof(int); index++) handle(forwarded_signals[index], signal_redlock);
+    handle(SIGCHLD, wake_up);
+    handle(GUARD_KILL_ORDER, take_kill_order);
+    child_hear_announcements(run, &unhandled_signals);
+    signal(GUARD_LEAVING_MARK, run->needs_lock ? SIG_DFL : SIG_IGN);
     bool must_end_work = run->needs_lock, is_redlock_gone = false;
     for (long long next_sighting = child_now() + TICK;;) {
         reap(run);
@@ -198,7 +199,9 @@ static _Noreturn void watch(struct child_run *run) {
             must_end_work = has_kill_order = false;
         }
         if (is_redlock_gone) _exit(0);
-        if (adopts_orphans && !run->has_ended && child_now() >= next_sighting) next_sighting = child_sight_orphans(run) + child_now();
+        // After any other end of the command, a new orphan may be a step that `redlock` has yet to claim.
+        bool trusts_orphans = !run->has_ended || (run->has_exited && run->spares_nohup);
+        if (adopts_orphans && trusts_orphans && child_now() >= next_sighting) next_sighting = child_sight_orphans(run) + child_now();
         is_redlock_gone = sleep_for(least(TICK, time_left), true);
     }
 }

@@ -16,6 +16,9 @@
 /// No script sends this signal to its parent.
 #define GUARD_KILL_ORDER SIGVTALRM
 
+/// A guard ignores this signal if it will leave its command running, as with `--on-lost ignore`. An outer run sees that in its table.
+#define GUARD_LEAVING_MARK SIGPROF
+
 /// No system has higher process IDs.
 #define PID_LIMIT (1 << 22)
 
@@ -25,6 +28,8 @@ enum { TICK = 100 };
 /// How often the guard must have seen an orphan before that counts as having detached on purpose. A daemon that has detached
 /// in the 200 ms before an unexpected signal ends with the run.
 enum { SETTLED = 2 };
+/// Replaces `SETTLED` once the outer runs have been told of the orphan.
+enum { ANNOUNCED = SETTLED + 1 };
 
 struct child_run {
     // Constant once the command has started.
@@ -62,8 +67,10 @@ struct child_run {
     struct {
         uint32_t generation, start;
     } claims[PID_LIMIT];
-    /// How often the guard has seen each of its present children, up to `SETTLED`.
+    /// How often the guard has seen each of its present children, up to `SETTLED`, or else `ANNOUNCED`.
     uint8_t sightings[PID_LIMIT];
+    /// The start times of the daemons of nested runs. Our guard does not see those end, so a number alone might be a later process's.
+    uint32_t nested_daemons[PID_LIMIT];
 };
 
 // MARK: fork.c
@@ -104,7 +111,18 @@ int child_sight_orphans(struct child_run *run);
 /// Trusts the orphans that the command's death by SIGPIPE has not made. The guard calls this before it reports that death.
 void child_settle_orphans_after_broken_pipe(struct child_run *run);
 
+// MARK: announcements.c
+
+/// Tells the guards of all outer runs that a child of this guard is a daemon.
+void child_announce_daemon(pid_t process);
+
+/// Makes this guard note the announcements of nested runs, and removes their signal from the set that it blocks while it sleeps.
+void child_hear_announcements(struct child_run *run, sigset_t *blocked);
+
 // MARK: work.c
+
+/// Whether a session is that of the run, or had work when the run began to end.
+bool child_is_session_of_work(struct child_run *run, pid_t session);
 
 /// Counts a child that the guard is about to reap, unless it was a daemon.
 void child_count_end(struct child_run *run, pid_t child);

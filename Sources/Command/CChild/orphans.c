@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /// A child of the command counts as a step after this many looks. A younger one may be a server that was just started with `setsid … &`.
 enum { LOOKS_AT_STEP = 3 };
@@ -28,8 +29,20 @@ static struct child_list read_orphans(struct child_run *run) {
     return orphans;
 }
 
+/// Whether a settled orphan is a daemon, as far as that shows without a reading of the table.
+static bool is_surely_daemon(struct child_run *run, pid_t child) {
+    pid_t session = getsid(child);
+    if (session <= 0 || child_is_session_of_work(run, session)) return false;
+    // Any other leader may be work, which makes its whole session work.
+    return session == child || run->sightings[session] == ANNOUNCED || !child_exists(session);
+}
+
 static void sight(struct child_run *run, pid_t child) {
-    if (child < PID_LIMIT && run->sightings[child] < SETTLED) run->sightings[child]++;
+    if (child >= PID_LIMIT) return;
+    if (run->sightings[child] < SETTLED) run->sightings[child]++;
+    if (run->sightings[child] != SETTLED || !is_surely_daemon(run, child)) return;
+    run->sightings[child] = ANNOUNCED;
+    child_announce_daemon(child);
 }
 
 static void remember_steps(struct child_run *run) {
@@ -55,7 +68,7 @@ int child_sight_orphans(struct child_run *run) {
     struct child_list orphans = read_orphans(run);
     for (int index = 0; index < orphans.count; index++) sight(run, orphans.numbers[index]);
     free(orphans.numbers);
-    remember_steps(run);
+    if (!run->has_ended) remember_steps(run);
     return TICK;
 }
 

@@ -46,9 +46,12 @@ static bool is_session_claimed(struct child_run *run, struct child_table table, 
     return leader < 0 ? has_claim(run, session) : is_claimed(run, &table.rows[leader]);
 }
 
+bool child_is_session_of_work(struct child_run *run, pid_t session) {
+    return session == run->session || (run->has_claims && has_claim(run, session));
+}
+
 void child_count_end(struct child_run *run, pid_t child) {
-    pid_t session = getsid(child);
-    if (session != run->session && !(run->has_claims && has_claim(run, session))) return;
+    if (!child_is_session_of_work(run, getsid(child))) return;
     struct child_process row;
     if (!spares_nohup(run) || !child_read_process(child, &row) || !ignores_hang_up(run, &row)) run->reaped_count++;
 }
@@ -64,6 +67,19 @@ static bool has_died_unannounced(struct child_run *run, struct child_table table
     return !run->has_claims && !run->has_exited && (command < 0 || !table.rows[command].is_alive);
 }
 
+/// Whether a process is a child of the root, or will be as soon as a nested guard notices the death of its `redlock`.
+static bool is_left_to_root(struct child_run *run, struct child_table table, const struct child_process *row) {
+    if (row->parent == run->root) return true;
+    int index = child_index(table, row->parent);
+    if (index < 0) return false;
+    const struct child_process *parent = &table.rows[index];
+    return parent->is_guard && parent->parent == run->root && (parent->ignored >> (GUARD_LEAVING_MARK - 1) & 1);
+}
+
+static bool is_known_orphan(struct child_run *run, const struct child_process *row) {
+    return run->sightings[row->pid] >= SETTLED || run->nested_daemons[row->pid] == (uint32_t)row->start;
+}
+
 static void judge(struct child_run *run, struct reading reading, struct child_table table, struct verdict *verdicts, pid_t *sessions) {
     bool distrusts_orphans = reading.follows_signal || (reading.claims && has_died_unannounced(run, table));
     // Reading the claims touches their pages.
@@ -74,8 +90,8 @@ static void judge(struct child_run *run, struct reading reading, struct child_ta
         struct verdict *verdict = &verdicts[index];
         if (!verdict->is_descendant) continue;
         verdict->has_claimed_session = run->has_claims && is_session_claimed(run, table, row->session);
-        bool is_distrusted = distrusts_orphans && row->parent == run->root && row->pid <= reading.last_pid;
-        verdict->is_fresh_orphan = is_distrusted && run->sightings[row->pid] < SETTLED;
+        bool is_distrusted = distrusts_orphans && is_left_to_root(run, table, row) && row->pid <= reading.last_pid;
+        verdict->is_fresh_orphan = is_distrusted && !is_known_orphan(run, row);
         if (!spares_nohup(run)) continue;
         verdict->is_under_nohup = ignores_hang_up(run, row) || child_has_nohup_variable(row->pid);
     }
