@@ -172,7 +172,9 @@ extension EndToEnd {
                 kill(inner, SIGTERM)
                 try await run.wait(in: "cleaning")
                 run.signal(SIGSTOP)
-                kill(-outer, SIGKILL)
+                kill(outer, SIGKILL)
+                try await eventually("the end of the script") { try ProcessTable.alive(among: [outer]).isEmpty }
+                kill(inner, SIGKILL)
                 try await eventually("the end of the guard") { try ProcessTable.alive(among: [innerGuard]).isEmpty }
                 run.signal(SIGCONT)
             }

@@ -8,8 +8,8 @@
 
 #include <unistd.h>
 
-/// Only real-time signals are queued, each with its value.
-#define ANNOUNCEMENT SIGRTMIN
+/// Only real-time signals are queued, each with its value. `SIGRTMIN` would depend on the C library.
+enum { ANNOUNCEMENT = 40 };
 
 /// The value of the signal.
 union announcement {

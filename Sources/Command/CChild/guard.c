@@ -200,7 +200,7 @@ static _Noreturn void watch(struct child_run *run) {
         }
         if (is_redlock_gone) _exit(0);
         // After any other end of the command, a new orphan may be a step that `redlock` has yet to claim.
-        bool trusts_orphans = !run->has_ended || (run->has_exited && run->spares_nohup);
+        bool trusts_orphans = !run->has_ended || run->has_exited_by_itself;
         if (adopts_orphans && trusts_orphans && child_now() >= next_sighting) next_sighting = child_sight_orphans(run) + child_now();
         is_redlock_gone = sleep_for(least(TICK, time_left), true);
     }
@@ -316,6 +316,7 @@ void child_give_orders(struct child_run *run, struct child_orders orders) {
     run->deadline = orders.deadline;
     run->grace = orders.grace;
     run->spares_nohup = orders.spares_nohup;
+    run->has_exited_by_itself = orders.has_exited_by_itself;
     run->listener = orders.listener;
 }
 

@@ -42,7 +42,7 @@ struct child_run {
 
     // The fields of `child_orders`.
     _Atomic long long deadline, grace;
-    _Atomic bool spares_nohup;
+    _Atomic bool spares_nohup, has_exited_by_itself;
     _Atomic pid_t listener;
 
     // The guard's reports.

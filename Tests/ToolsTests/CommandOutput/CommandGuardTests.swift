@@ -11,7 +11,8 @@ import Testing
         // Runs in a separate process, which becomes the parent of orphans.
         await #expect(processExitsWith: .success) {
             let arguments = ["bash", "-c", "trap '' TERM; set -m; sleep 600 & wait"].map { Array($0.utf8) }
-            var orders = child_orders(deadline: child_now() + 600_000, grace: 100, spares_nohup: false, listener: 0)
+            var orders = child_orders(
+                deadline: child_now() + 600_000, grace: 100, spares_nohup: false, has_exited_by_itself: false, listener: 0)
             let command = try ChildCommand.start(Array("/bin/bash".utf8), arguments, variables: [:], needsLock: true, orders: orders)
             let work = CommandWork(of: command)
             try await eventually("a step") { work.read().processes.contains { $0.group != command.group } }
@@ -21,6 +22,25 @@ import Testing
             command.commandGuard.give(orders)
             try await eventually("the end of the work") { try ProcessTable.alive(among: pids).isEmpty }
             #expect(command.commandGuard.hasActed)
+        }
+    }
+
+    /// Programs under nohup are spared all the time in an interactive shell, whose exit may still be the answer to Ctrl-C.
+    @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self"), "needs Linux"))
+    func `an orphan of an exited command stays claimable until the guard hears why it has exited`() async {
+        await #expect(processExitsWith: .success) {
+            // The step has left the session, but is no orphan, before the command exits.
+            let script = #"setsid sleep 20 & until [ "$(ps -o sid= -p $!)" -eq $! ]; do sleep 0.05; done"#
+            let arguments = ["bash", "-c", script].map { Array($0.utf8) }
+            let orders = child_orders(
+                deadline: child_now() + 600_000, grace: 100, spares_nohup: true, has_exited_by_itself: false, listener: 0)
+            let command = try ChildCommand.start(Array("/bin/bash".utf8), arguments, variables: [:], needsLock: true, orders: orders)
+            var work = CommandWork(of: command)
+            try await eventually("the end of the command") { command.commandGuard.finalDispositions != nil }
+            try await Task.sleep(for: CommandGuard.settlingTime)
+            work.claim()
+            #expect(work.read().processes.count == 1)
+            _ = work.signal(SIGKILL)
         }
     }
 

@@ -61,6 +61,8 @@ struct child_orders {
     long long grace;
     /// Whether programs under nohup and idle helpers count as daemons. This also applies to the calls of `redlock` below.
     bool spares_nohup;
+    /// Whether the command has exited, and not in answer to a signal or Ctrl-C.
+    bool has_exited_by_itself;
     /// The process of the `InterruptListener`, or 0. It is no work, although it may be in the command's group.
     pid_t listener;
 };

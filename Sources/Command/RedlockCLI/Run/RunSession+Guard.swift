@@ -14,7 +14,7 @@ extension RunSession {
         let grace = guardGivesGrace ? request.timing.grace : .zero
         return child_orders(
             deadline: guardDeadline, grace: Int64(grace / .milliseconds(1)), spares_nohup: machine.sparesNohupJobs,
-            listener: terminal?.listener?.process ?? 0)
+            has_exited_by_itself: machine.hasExitedByItself, listener: terminal?.listener?.process ?? 0)
     }
 
     func informGuard() {
