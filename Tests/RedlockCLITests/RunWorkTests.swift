@@ -140,7 +140,7 @@ extension EndToEnd {
             files["job"] = "guard=$PPID script=$$ setsid -f sh killer; ./redlock run inner \(inner); true"
             files["leader"] = "(sh daemon &); sleep 0.5"
             files["killer"] = """
-                until [ "$(cat log | wc -l)" -ge 10 ]; do [ -f job ] || exit; sleep 0.1; done
+                until [ "$(cat log | wc -l)" -ge 25 ]; do [ -f job ] || exit; sleep 0.1; done
                 kill -s STOP $run; kill -s \(kill); sleep 0.5; kill -s CONT $run
                 """
             try await withRedisServer { server in

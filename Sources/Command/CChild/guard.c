@@ -199,8 +199,8 @@ static _Noreturn void watch(struct child_run *run) {
             must_end_work = has_kill_order = false;
         }
         if (is_redlock_gone) _exit(0);
-        // After any other end of the command, a new orphan may be a step that `redlock` has yet to claim.
-        bool trusts_orphans = !run->has_ended || run->has_exited_by_itself;
+        // Once a signal is ending the work, a new orphan may be a step that `redlock` has yet to claim.
+        bool trusts_orphans = !run->has_ended || (run->has_exited_by_itself && !run->has_claims);
         if (adopts_orphans && trusts_orphans && child_now() >= next_sighting) next_sighting = child_sight_orphans(run) + child_now();
         is_redlock_gone = sleep_for(least(TICK, time_left), true);
     }

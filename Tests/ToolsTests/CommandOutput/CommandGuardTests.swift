@@ -7,6 +7,9 @@ import Testing
 
 /// The guard of `redlock run`. Linux and macOS differ here, and these tests need no servers, so that both run them.
 @Suite(.takesTurns, .timeLimit(.minutes(3))) struct CommandGuardTests {
+    /// Ends once its step has left the session, which makes the step an orphan.
+    static let leavingStep = #"setsid sleep 100 & until [ "$(ps -o sid= -p $!)" -eq $! ]; do sleep 0.05; done"#
+
     @Test func `at its deadline, the guard kills a command and a step that ignore SIGTERM`() async {
         // Runs in a separate process, which becomes the parent of orphans.
         await #expect(processExitsWith: .success) {
@@ -29,14 +32,32 @@ import Testing
     @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self"), "needs Linux"))
     func `an orphan of an exited command stays claimable until the guard hears why it has exited`() async {
         await #expect(processExitsWith: .success) {
-            // The step has left the session, but is no orphan, before the command exits.
-            let script = #"setsid sleep 20 & until [ "$(ps -o sid= -p $!)" -eq $! ]; do sleep 0.05; done"#
-            let arguments = ["bash", "-c", script].map { Array($0.utf8) }
+            let arguments = ["bash", "-c", CommandGuardTests.leavingStep].map { Array($0.utf8) }
             let orders = child_orders(
                 deadline: child_now() + 600_000, grace: 100, spares_nohup: true, has_exited_by_itself: false, listener: 0)
             let command = try ChildCommand.start(Array("/bin/bash".utf8), arguments, variables: [:], needsLock: true, orders: orders)
             var work = CommandWork(of: command)
             try await eventually("the end of the command") { command.commandGuard.finalDispositions != nil }
+            try await Task.sleep(for: CommandGuard.settlingTime)
+            work.claim()
+            #expect(work.read().processes.count == 1)
+            _ = work.signal(SIGKILL)
+        }
+    }
+
+    @Test(.enabled(if: FileManager.default.fileExists(atPath: "/proc/self"), "needs Linux"))
+    func `an orphan stays claimable if background work leaves it after a claim`() async {
+        await #expect(processExitsWith: .success) {
+            let arguments = ["bash", "-c", "(sleep 600; \(CommandGuardTests.leavingStep)) 2>/dev/null &"].map { Array($0.utf8) }
+            let orders = child_orders(
+                deadline: child_now() + 600_000, grace: 100, spares_nohup: true, has_exited_by_itself: true, listener: 0)
+            let command = try ChildCommand.start(Array("/bin/bash".utf8), arguments, variables: [:], needsLock: true, orders: orders)
+            var work = CommandWork(of: command)
+            func pause() -> pid_t? { work.read().processes.first { $0.name == "sleep" }?.pid }
+            try await eventually("the pause of the background work") { command.commandGuard.finalDispositions != nil && pause() != nil }
+            work.claim()
+            kill(try #require(pause()), SIGKILL)
+            try await eventually("the end of the background work") { work.read().isEmpty }
             try await Task.sleep(for: CommandGuard.settlingTime)
             work.claim()
             #expect(work.read().processes.count == 1)
